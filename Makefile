@@ -8,6 +8,7 @@
 # make board        build the standalone C board; ZENOH_C or ZENOH_PICO is the library's installation prefix
 # make firmware     build the Cortex-M firmware into build/ and print its sizes
 # make docs         regenerate documentation tables, test vectors and C tables
+# make digest       compare Python with C, then renew the digest of the sources with copies in C
 # make site         build the manual into build/site; fails on a broken link
 # make lock         update the lock files (needs uv)
 # make clean        delete .venv, build output and runs/
@@ -21,7 +22,7 @@ PYTEST := $(BIN)/pytest --dist worksteal -n $(CORES) $(TEST_OPTIONS)
 INSTALL := $(BIN)/pip install --quiet --disable-pip-version-check --no-compile
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: board firmware run paper check test test-slow bench docs site lint lock clean libraries extensions
+.PHONY: board firmware run paper check test test-slow bench docs digest site lint lock clean libraries extensions
 
 run: .venv/run
 	$(BIN)/decmesh run tour --report
@@ -85,6 +86,20 @@ bench: .venv/bench
 
 docs: .venv/run
 	$(BIN)/python -m deploy.codegen --write
+
+# tests/conftest.py forces C, so these tests never compare Python with itself.
+COMPARISONS := $(addprefix tests/, \
+  decmesh/launch/test_extreme_values.py decmesh/launch/test_native_callbacks.py \
+  decmesh/launch/test_native_loop.py decmesh/launch/test_native_step_boards.py \
+  module_agent/firmware/failsafe/test_backends.py module_agent/firmware/realtime/test_cycle_in_c.py \
+  module_agent/firmware/test_board_in_c.py module_agent/firmware/test_spare_links_in_c.py \
+  plant_server/body/test_chain_in_c.py plant_server/body/test_native.py protocol/arithmetic)
+digest: .venv/dev
+	@# The comparisons would be skipped without the extensions.
+	$(BIN)/python -c "import decmesh.launch.native.loop_core, module_agent.firmware.board_core, \
+	  plant_server.body.body_core, protocol.arithmetic.portable_core"
+	$(PYTEST) $(COMPARISONS)
+	$(BIN)/python -m protocol.checked_sources
 
 # An incremental build would not check the links of unchanged pages.
 site: .venv/dev

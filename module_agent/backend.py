@@ -1,6 +1,7 @@
 """Choose between the C and the Python implementation of a board.
 
 Both give bit-identical results. C is faster, and in lockstep it can call custom Python code.
+After an edit of the Python firmware they may differ, so Python runs (`protocol.edits`).
 """
 
 import os
@@ -11,11 +12,10 @@ from typing import Literal, NamedTuple, TypeVar
 from module_agent.firmware.board_in_c import C_AVAILABLE, BoardInC
 from module_agent.firmware.calling_board import CallingBoard
 from module_agent.firmware.config import BoardConfig
+from protocol.edits import BACKEND_VARIABLE as BACKEND_VARIABLE  # noqa: PLC0414 - part of the interface
+from protocol.edits import board_edits, edits_text
 
 T = TypeVar("T")
-
-BACKEND_VARIABLE = "DECMESH_BOARDS"
-"""Environment variable: "python" disables the C boards, e.g. for debugging."""
 
 
 class BackendChoice(NamedTuple):
@@ -34,6 +34,12 @@ def choose_backend(config: BoardConfig) -> BackendChoice:
     except ValueError as problem:
         return BackendChoice("Python", f"the C board rejects {problem}")
     return choice_of_c(BACKEND_VARIABLE)
+
+
+def board_language(config: BoardConfig) -> str:
+    """Return "C" or "Python" for any board of this package. Step and mailbox firmware is C."""
+    is_firmware = config.step is not None or config.has_mailbox_firmware
+    return "C" if is_firmware else choose_backend(config).backend
 
 
 def build_in_c(config: BoardConfig, run_id: int, incarnation: int) -> BoardInC | None:
@@ -74,6 +80,8 @@ def _obstacle(config: BoardConfig) -> str | None:
         return f"{BACKEND_VARIABLE}=python is set"
     if not C_AVAILABLE:
         return "the C extension is not built"
+    if edits := board_edits():
+        return f"the C board lacks {edits_text(edits)}"
     if unsupported := _unsupported_features(config):
         return f"no C support for {', '.join(unsupported)}"
     return None

@@ -24,6 +24,7 @@ from plant_server.session.termination import LINES_MAX, exit_code
 from plant_server.spool.facts import facts
 from plant_server.spool.folder import create_spool_folder
 from plant_server.spool.spool import SpoolWriter
+from protocol.edits import print_edit_note
 from protocol.process import priority
 from protocol.process.addresses import listen_problem
 from protocol.process.credentials import delete_credentials, with_credentials
@@ -56,6 +57,7 @@ def main() -> int:
             stop_at_end_of_input(from_launcher.put)
         scenario = load(arguments.scenario, arguments.set)
         check_steps(scenario)
+        print_edit_note()
         if arguments.realtime_priority:
             priority.check_priority(in_realtime=scenario.realtime is not None)
 

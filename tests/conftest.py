@@ -12,6 +12,14 @@ from typing import Any
 
 import pytest
 
+# After an edit of the Python code, the comparisons with C must not compare Python with itself. The
+# imports below already read these variables.
+os.environ.update(DECMESH_BOARDS="c", DECMESH_LOOP="c")
+
+from protocol import edits
+
+os.environ[edits.NOTED_VARIABLE] = edits.edits_id(edits.all_edits())
+
 from decmesh.__main__ import YOUNG_OBJECTS_MAX
 from decmesh.launch.allocator import retain_freed_memory
 from protocol.process.stop_signals import STOP_SIGNALS
@@ -41,6 +49,14 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, A
 def pytest_collection_finish() -> None:
     """Exclude the imported libraries and tests from garbage collection, since they stay alive."""
     gc.freeze()
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """Print the note about edits once, instead of in the output of every tested command."""
+    if note := edits.edit_note():
+        terminalreporter.write_line(
+            f'{note}; see "Edit code that has a copy in C" in CONTRIBUTING.md'
+        )
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -14,10 +14,13 @@ from typing import Any, Protocol
 
 import zenoh
 
+from module_agent.backend import board_language
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.firmware.timing import BoardTiming
 from module_agent.process.log_display import LogDisplay
+from protocol.edits import board_edits, edits_id
+from protocol.process.board_origin import BoardOrigin
 from protocol.process.connections import Connections
 from protocol.process.fingerprint import BOARD_FUNCTIONS, libm_fingerprint
 from protocol.process.receive_queue import SAMPLES_MAX, ReceiveQueue
@@ -138,7 +141,8 @@ class BoardNetwork:
         self.inbox = inbox
         self._neighbours = config.neighbour_joints
         fingerprint = "" if config.math.portable else libm_fingerprint(BOARD_FUNCTIONS)
-        parameters = ";".join(filter(None, [fingerprint, keys.BUILT_IN]))
+        origin = BoardOrigin(board_language(config), edits_id(board_edits()))
+        parameters = ";".join(filter(None, [fingerprint, keys.BUILT_IN, origin.parameters()]))
         self._enrol_selector = zenoh.Selector(keys.enrol(config.joint), parameters)
         self._config, self._datagram = config, datagram
         self._rig, self._joint = rig, config.joint

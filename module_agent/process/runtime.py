@@ -15,6 +15,7 @@ from module_agent.process.datagram_sessions import DatagramSessions
 from module_agent.process.lockstep import BoardLockstepLoop
 from module_agent.process.network import BoardNetwork, LockstepInbox, new_boot
 from module_agent.process.realtime import BoardRealtimeLoop, RealtimeInbox
+from protocol.edits import print_edit_note
 from protocol.process.addresses import listen_problem
 from protocol.process.connections import Connections
 from protocol.process.credentials import handshake_problem, with_credentials
@@ -47,6 +48,7 @@ def serve(
     """
     if priority:
         check_priority(in_realtime=config.cadence is not None)
+    print_edit_note(board_only=True)
     sandbox.check(config)
     config = prepare_code(config)
     if not rig.datagram:

@@ -41,6 +41,7 @@ from operator import add
 from plant_server.body.chain import SEGMENTS_MAX, Chain
 from plant_server.body.linkage import Linkage
 from protocol.arithmetic.functions import LIBM, Arithmetic
+from protocol.edits import is_edited
 from protocol.robot.hardware import GRAVITY_M_S2, Segment
 from protocol.robot.structure import GROUND, Structure
 
@@ -248,6 +249,8 @@ else:
         """A bit-identical `Tree`, computed in C."""
 
     ShortChain, FastestTree = ChainInC, TreeInC
+    if is_edited("plant_server/body/", "protocol/arithmetic/", "protocol/robot/structure.py"):
+        ShortChain, FastestTree = Chain, Tree
 
 
 def chain_of(

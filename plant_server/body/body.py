@@ -19,10 +19,13 @@ from plant_server.body.spring import Spring as Spring  # noqa: PLC0414 - part of
 from plant_server.body.stance import Stance
 from plant_server.body.support import LEVEL, Support
 from protocol.arithmetic.functions import ordered_sum
+from protocol.edits import is_edited
 
 try:
     from plant_server.body.body_core import moved, weighted
 except ImportError:  # Installed without a C compiler.
+    from plant_server.body.runge_kutta import moved, weighted
+if is_edited("plant_server/body/"):
     from plant_server.body.runge_kutta import moved, weighted
 
 CHECK_INTERVAL_TICKS = 16

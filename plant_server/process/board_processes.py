@@ -359,6 +359,7 @@ class BoardProcesses:
                 self.holders.enrolled(request.joint, session.decode(errors="replace") or None)
                 if self.recorder is not None:
                     self.recorder.add_fingerprint(board, str(query.parameters))
+                    self.recorder.add_origin(board, str(query.parameters))
                 if keys.BUILT_IN in str(query.parameters).split(";"):
                     self._note_built_in(request.joint)
                 if not self.driver.plant.roster.present(board):

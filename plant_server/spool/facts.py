@@ -8,6 +8,9 @@
     fingerprint     identifies the machine's arithmetic, `protocol.process.fingerprint`
     arithmetic      `run.arithmetic`; with libm also `board_fingerprints`
     portable_plant  false with libm or MuJoCo; then also `plant_fingerprint`
+    edits           only after an edit of sources with a copy in C: their checksums, by name
+    backends        "C" or "Python" by joint, added as the boards start; none for external programs
+    board_edits     only for board processes with such an edit: its `edits_id`, by joint
 
 When a recording is closed, it adds the writing process's `cpu_s` and `memory_kb`. A multi-process
 run also adds `reports_refused`, the number of rejected board reports by reason.
@@ -23,6 +26,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from protocol.edits import active_edits
 from protocol.process.fingerprint import BOARD_FUNCTIONS, fingerprint, libm_fingerprint
 from protocol.process.machine import clock_id
 from protocol.robot.scenario import Scenario
@@ -42,6 +46,7 @@ EPOCHS_FOLLOW_LAG = "epochs_follow_lag"
 """Present if a realtime recording's epochs include those that ended ahead of a lagging plant."""
 SUBSTITUTED = "substituted"
 """The joints on which the user started the built-in board instead of their external program."""
+EDITS, BACKENDS, BOARD_EDITS = "edits", "backends", "board_edits"
 
 _fingerprint = cache(fingerprint)
 """It takes longer than a short run, and a script may start thousands."""
@@ -60,6 +65,7 @@ def facts(mode: str, scenario: Scenario) -> dict[str, Any]:
         "arithmetic": scenario.run.arithmetic,
         "portable_plant": scenario.run.portable_plant,
         **_libm_facts(mode, scenario),
+        **({EDITS: edits} if (edits := active_edits()) else {}),
         **({FAILSAFE_RULES: scenario.failsafe.rules} if scenario.failsafe.operational else {}),
         **({} if scenario.realtime is None else {EPOCHS_FOLLOW_LAG: True}),
     }

@@ -11,7 +11,9 @@ from collections.abc import Iterable
 
 from plant_server.session.enrolment import Enrolment
 from plant_server.session.record import Outcome, TickRecord, TickWallTimes
+from plant_server.spool.facts import BACKENDS, BOARD_EDITS
 from plant_server.spool.spool import SpoolWriter
+from protocol.process.board_origin import BoardOrigin
 from protocol.process.fingerprint import valid_part
 from protocol.process.stop_signals import signals_deferred
 from protocol.wire.frames import NO_TICK, ProtocolError, Reason, Report, receive
@@ -40,6 +42,20 @@ class Recorder:
         self._fingerprints: dict[str, set[str]] = {}
         """Joints, by the fingerprint of a board that drove them."""
         self._fingerprints_changed = False
+        self._origins: dict[str, BoardOrigin] = {}
+        """The implementation of each joint's latest board, if that has reported one."""
+        self._written_origins: dict[str, BoardOrigin] = {}
+        self._origin_incarnations: dict[int, int] = {}
+
+    def add_origin(self, board: int, parameters: str) -> None:
+        """Record the implementation of an enrolled board, once per incarnation."""
+        joint, incarnation = self._enrolment.joints[board], self._enrolment.seats[board].incarnation
+        if self._origin_incarnations.get(board) != incarnation:
+            self._origin_incarnations[board] = incarnation
+            if origin := BoardOrigin.parse(parameters):
+                self._origins[joint] = origin
+            else:
+                self._origins.pop(joint, None)
 
     def add_fingerprint(self, board: int, text: str) -> None:
         """Record the libm fingerprint of an enrolled board, if valid, once per incarnation."""
@@ -60,6 +76,8 @@ class Recorder:
                 joints = {text: sorted(names) for text, names in self._fingerprints.items()}
                 self._writer.note({"board_fingerprints": joints})
                 self._fingerprints_changed = False
+            if self._origins != self._written_origins:
+                self._write_origins()
             for record, wall_times in self._unwritten:
                 self._writer.append(record, TickWallTimes._make(wall_times))
                 self._open_tick = record.tick + 1
@@ -80,6 +98,12 @@ class Recorder:
         self.write(reports)
         self._writer.note({"reports_refused": self.rejected})
         self._writer.close(outcome)
+
+    def _write_origins(self) -> None:
+        origins = self._written_origins = dict(self._origins)
+        self._writer.note({BACKENDS: {joint: each.backend for joint, each in origins.items()}})
+        if edits := {joint: each.edit for joint, each in origins.items() if each.edit}:
+            self._writer.note({BOARD_EDITS: edits})
 
     def _write_reports(self, reports: Reports) -> None:
         """Record the valid reports of ticks up to the open one, and count the others."""

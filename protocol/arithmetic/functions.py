@@ -10,10 +10,13 @@ from dataclasses import dataclass
 from typing import Literal
 
 from protocol.arithmetic import portable
+from protocol.edits import is_edited
 
 try:
     from protocol.arithmetic import portable_core as fastest
 except ImportError:  # Installed without a C compiler.
+    fastest = portable  # type: ignore[misc]
+if is_edited("protocol/arithmetic/"):
     fastest = portable  # type: ignore[misc]
 
 ArithmeticName = Literal["libm", "portable"]

@@ -1,5 +1,6 @@
 """`decmesh.measure_consensus`: elections without a body, as a table."""
 
+import sys
 from collections.abc import Iterable
 from math import isfinite
 from numbers import Real
@@ -95,6 +96,8 @@ def _measure(
         cases = cases_of(request, on_cluster=scheduler is not None)
     except ValueError as error:
         reject(str(error))
+    if note := network.unreached_edit_note(cases):
+        print(note, file=sys.stderr)
     batches = network.split_into_batches(cases)
     with (
         open_sweep(EPOCH_BATCHES, out, scheduler, workers) as sweep,

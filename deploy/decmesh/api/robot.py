@@ -33,8 +33,9 @@ from plant_server.session.record import STOPPED, TickRecord
 from plant_server.session.remaining_commands import remaining_facts
 from plant_server.session.status import ABSENT
 from plant_server.session.watch import PlantWatch
-from plant_server.spool.facts import facts, substitution_text
+from plant_server.spool.facts import BACKENDS, facts, substitution_text
 from plant_server.spool.spool import Spool
+from protocol.edits import print_edit_note
 from protocol.robot.events import Command, EventError
 from protocol.robot.scenario import Scenario, ScenarioError, ScenarioEvent
 from protocol.robot.states import State
@@ -86,6 +87,7 @@ class Robot:
                 "run.mode: realtime needs processes; use decmesh.run(..., processes=True)"
             )
         check_emulation(self.scenario)
+        print_edit_note()
         if programs := self.scenario.rig.commands:
             fix = "to start it, use decmesh.run(..., processes=True)"
             warn_at_call(f"{substitution_text(programs)}; {fix}")
@@ -432,7 +434,10 @@ class Robot:
         outcome = self._plant.outcome(self._elapsed_s, None if self.over else STOPPED)
         spool = Spool(
             self.scenario,
-            self._facts | assigned_facts(self._custom.values) | remaining_facts(self._plant),
+            self._facts
+            | {BACKENDS: self._twin.backends()}
+            | assigned_facts(self._custom.values)
+            | remaining_facts(self._plant),
             [],
             [],
             list(self._reports),

@@ -46,6 +46,12 @@ decmesh help COMMAND shows options and an example; help --all describes all.
 Options: -h, --help, --version, --install-completion, --show-completion"""
 RUNNING_COMMANDS = ("run", "paper", "plant")
 """The commands whose run becomes the latest run."""
+SIMULATING_COMMANDS = (
+    *RUNNING_COMMANDS,
+    *("check", "conform", "deploy", "doctor", "explain", "firmware", "import", "measure", "new"),
+    *("recover", "replay", "stress", "study", "test", "tune"),
+)
+"""The commands that an edit of the simulation affects. A board prints its own note."""
 
 
 def _print_overview(ctx: Any, _option: Any, requested: bool) -> None:
@@ -102,6 +108,7 @@ def _print_version(requested: bool) -> None:
 
 @app.callback()
 def root_options(
+    ctx: typer.Context,
     _version: Annotated[
         bool,
         typer.Option(
@@ -110,6 +117,10 @@ def root_options(
     ] = False,
 ) -> None:
     """Declare the options of `decmesh` itself. Its help text is `GUIDE`."""
+    if ctx.invoked_subcommand in SIMULATING_COMMANDS and not {*HELP_OPTIONS} & {*sys.argv}:
+        from protocol.edits import print_edit_note
+
+        print_edit_note()
 
 
 def main() -> NoReturn:

@@ -26,6 +26,7 @@ from decmesh.launch import rigs
 from module_agent.firmware.board_in_c import C_AVAILABLE
 from module_agent.mcu.build import find_compiler
 from module_agent.mcu.cores import McuError, require_extra
+from protocol.edits import board_edits, edits_text
 from protocol.process.interpreter import module_command
 from protocol.process.streams import child_environment
 
@@ -104,6 +105,9 @@ def shadowing() -> Check:
 
 def boards_in_c(*, compiled: bool = C_AVAILABLE) -> Check:
     """Check that the C firmware is compiled. This affects only the speed of a run."""
+    if compiled and (edits := board_edits()):
+        fix = "for faster runs, undo the edit, or port it to C and run make digest"
+        return Check("boards in C", "mind", f"in Python after {edits_text(edits)}", fix)
     if compiled:
         return Check("boards in C", "ok", "compiled")
     fix = "for faster runs, install a C compiler and reinstall decmesh"

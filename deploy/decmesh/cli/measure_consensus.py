@@ -257,6 +257,8 @@ def _run_in_process(
     from decmesh.studies.consensus import network
     from decmesh.studies.consensus.journal import EPOCH_BATCHES
 
+    if note := network.unreached_edit_note(cases):
+        log(note)
     return run_sweep(
         EPOCH_BATCHES,
         network.split_into_batches(cases),

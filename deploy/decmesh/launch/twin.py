@@ -13,6 +13,7 @@ from typing import Generic, Protocol, TypeVar
 
 from decmesh.launch.twin_reports import TwinReports
 from module_agent.assembly import SANDBOXED, CustomParts, assemble, build_board
+from module_agent.backend import board_language
 from module_agent.custom import sandbox
 from module_agent.firmware.board import Board
 from module_agent.firmware.calling_board import CallingBoard
@@ -69,6 +70,8 @@ class Twin(Generic[F]):
         self.lockstep = Lockstep(Plant(plant_config(scenario), run_id=run_id(scenario.digest)))
         self.boards: list[F | None] = [None] * len(scenario.joints)
         self._incarnations = [0] * len(scenario.joints)
+        self._admitted: dict[str, BoardConfig] = {}
+        """The configuration of each joint's latest board."""
         adjacency = scenario.adjacency
         self._cables = [
             [(link, other, adjacency[other].index(board)) for link, other in enumerate(neighbours)]
@@ -187,7 +190,12 @@ class Twin(Generic[F]):
         """Admit a board to its joint."""
         board = firmware.config.index
         self.boards[board] = firmware
+        self._admitted[self.scenario.joints[board]] = firmware.config
         self.lockstep.plant.admit(board, firmware.incarnation)
+
+    def backends(self) -> dict[str, str]:
+        """Return the language in which `build_board` runs each joint's latest board."""
+        return {joint: board_language(config) for joint, config in self._admitted.items()}
 
     def remove(self, board: int, why: DepartureCause) -> None:
         """Remove the board of a joint."""

@@ -27,9 +27,10 @@ from module_agent.process.watchdog import Watchdog
 from plant_server.process.console import Console
 from plant_server.session.record import COMPLETE, STOPPED, TickRecord, last_line
 from plant_server.session.termination import exit_code
-from plant_server.spool.facts import facts
+from plant_server.spool.facts import BACKENDS, facts
 from plant_server.spool.folder import create_spool_folder
 from plant_server.spool.spool import SpoolWriter
+from protocol.edits import print_edit_note
 from protocol.process.exit_codes import ExitCode
 from protocol.process.os_errors import run_main_with_hard_exit
 from protocol.process.scenario_loader import load
@@ -61,6 +62,7 @@ def main() -> int:
         if arguments.lifeline:
             stop_at_end_of_input()
         scenario = load(arguments.scenario, [])
+        print_edit_note()
         if problem := create_spool_folder(arguments.spool):
             _log(f"twin: {problem}")
             return ExitCode.NO_OUTPUT
@@ -125,6 +127,7 @@ def run_to_spool(
             with Watchdog(position, report_hang), gc_disabled():
                 for board in scenario.built_in:
                     twin.plug(board)
+                spool.note({BACKENDS: twin.backends()})
                 loop = NativeLoop(twin)
                 while not plant.over:
                     if plant.tick == 0:
@@ -141,6 +144,7 @@ def run_to_spool(
             wall_s = 0.0 if released_s is None else time.monotonic() - released_s
             outcome = plant.outcome(wall_s, cut_short)
             _spool_reports(reports, spool, final=True)
+            spool.note({BACKENDS: twin.backends()})  # Now with the modules in the sockets.
             spool.close(outcome)
     console.send(f"{outcome.tick} {outcome.wall_s:.6f}")
     if outcome.ending not in (COMPLETE, STOPPED):

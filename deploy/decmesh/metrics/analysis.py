@@ -189,7 +189,8 @@ class RunAnalysis(RunMetrics):
     @cached_property
     def summary(self) -> Summary:
         """The contents of `summary.json`."""
-        return summary(self, self.verdicts, self.requirements, self.judgement.counted(self.gate))
+        reasons = self.judgement.counted(self.gate)
+        return summary(self, self.verdicts, self.requirements, reasons, self._facts)
 
     @property
     def judged_recording(self) -> Recording:

@@ -5,7 +5,7 @@ the times of events that never occurred are null.
 """
 
 import json
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from math import isfinite
 from pathlib import Path
 from typing import Any, Literal, NamedTuple, NotRequired, TypedDict
@@ -19,7 +19,7 @@ from decmesh.metrics.network.realtime_summary import RealtimeKeys
 from decmesh.metrics.network.redundancy import lost_redundancy
 from decmesh.metrics.posture.paper_match import is_paper_experiment
 from decmesh.metrics.run_metrics import Mode, RunMetrics
-from plant_server.spool.facts import versions
+from plant_server.spool.facts import BACKENDS, versions
 
 Summary = dict[str, Any]
 
@@ -61,6 +61,9 @@ class SummaryKeys(TypedDict):
     """Wall-clock duration of these ticks."""
     ticks_per_s: float | None
     """Ticks per second of wall time."""
+    backends: dict[str, str]
+    """The [language](architecture.md#when-c-is-used) of each joint's latest board: `C` or `Python`.
+    External programs, and recordings of release 0.5.0 or earlier, have no entry."""
     state_sha256: str
     """Hash of the trajectory: angles, rates and applied torques per tick, then the final state."""
     logical_sha256: str | None
@@ -117,13 +120,14 @@ def summary(
     verdicts: Iterable[RunVerdict],
     requirements: Iterable[RequirementResult],
     reasons: Sequence[Reason],
+    facts: Mapping[str, Any],
 ) -> Summary:
     """Convert the results of a run to JSON values; see `SummaryKeys`.
 
     `reasons` are those that the gate of the verdict counts.
     """
     run, recording, bus = metrics.trajectory, metrics.recording, metrics.bus
-    lost = run.lost
+    lost, backends = run.lost, facts.get(BACKENDS, {})
     values: SummaryKeys = {
         "scenario": run.scenario.name,
         "papers": is_paper_experiment(run),
@@ -140,6 +144,7 @@ def summary(
         "simulated_s": metrics.simulated_s,
         "wall_s": run.wall_s,
         "ticks_per_s": metrics.ticks_per_s,
+        "backends": {joint: backends[joint] for joint in run.joints if joint in backends},
         "state_sha256": run.state_sha256,
         "logical_sha256": None if recording is None else recording.logical_sha256,
         "indices": {name: indices._asdict() for name, indices in metrics.indices.items()},

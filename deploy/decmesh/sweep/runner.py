@@ -2,7 +2,8 @@
 
 Each result is appended to the journal as soon as it arrives, under the key of its case. A case
 whose key is already there is not run again, unless an input of its custom code has changed
-(`user_inputs`). Results do not depend on the number of workers.
+(`user_inputs`). After an edit of the simulation (`protocol.edits`), the key also identifies that
+edit. Results do not depend on the number of workers.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -19,14 +20,16 @@ from decmesh.launch.emulation import built_in_firmware_hashes, reject_serial_chi
 from decmesh.launch.workers import LostWorkError, WorkerPool, raise_lost_work
 from decmesh.sweep import user_inputs
 from decmesh.sweep.journal import Entry, Journal
+from protocol.checked_sources import changed_sources
+from protocol.edits import active_edits, edits_id
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.failsafe import FIRST_RULES
 from protocol.robot.scenario import Scenario
 
 Case = TypeVar("Case")
 Result = TypeVar("Result")
-FinishedCase = tuple[int, Result, user_inputs.Inputs | None]
-"""The number of a case, its result, and the inputs of its custom code if it has any."""
+FinishedCase = tuple[int, Result, user_inputs.Inputs | None, str]
+"""The number of a case, its result, the inputs of its custom code, and its worker's `edits_id`."""
 INPUTS = "custom_inputs"
 version = cache(metadata.version)
 
@@ -113,12 +116,16 @@ def _run_case(
 ) -> FinishedCase[Result]:
     free_finished_runs()
     number, case = numbered_case
-    folder = folder_of(case)
+    folder, edit = folder_of(case), edits_id(active_edits())
     if folder is None:
-        return number, task(case), None
+        return number, task(case), None, edit
     with user_inputs.observed(folder) as inputs:
         result = task(case)
-    return number, result, inputs
+    return number, result, inputs, edit
+
+
+def _edited_key(key: str, edit: str) -> str:
+    return f"{key}+{edit}" if edit else key
 
 
 class Sweep(Generic[Case, Result]):
@@ -147,6 +154,8 @@ class Sweep(Generic[Case, Result]):
         self._pool = pool
         self._on_change = on_change
         self._changed: set[str] = set()
+        # The files are read again, because a script can outlast an edit.
+        self._edit = edits_id(active_edits(changed_sources()))
 
     @property
     def folder(self) -> Path:
@@ -187,18 +196,19 @@ class Sweep(Generic[Case, Result]):
                 since = monotonic()
 
         def finish(done: FinishedCase[Result]) -> None:
-            number, result, inputs = done
+            number, result, inputs, edit = done
             case, key = running.pop(number)
             entry = self._experiment.encode(result)
             # The key changes if firmware was edited while the case waited or ran.
             if entry is not None and self._experiment.key(case) == key:
-                self._journal.write(key, entry if inputs is None else {**entry, INPUTS: inputs})
+                entry = entry if inputs is None else {**entry, INPUTS: inputs}
+                self._journal.write(_edited_key(key, edit), entry)
             results[number] = result
             on_result(case, result)
 
         def lost(numbered_case: tuple[int, Case], error: LostWorkError) -> FinishedCase[Result]:
             number, case = numbered_case
-            return number, self._experiment.lost(case, error), None
+            return number, self._experiment.lost(case, error), None, self._edit
 
         if self._is_stopped:
             drained = next(pending(), None) is None
@@ -208,7 +218,7 @@ class Sweep(Generic[Case, Result]):
         return [results[number] for number in sorted(results)]
 
     def _stored(self, case: Case, key: str) -> Result | None:
-        if (stored := self._journal.find(key)) is None:
+        if (stored := self._journal.find(_edited_key(key, self._edit))) is None:
             return None
         entry = dict(stored)
         inputs = entry.pop(INPUTS, None)

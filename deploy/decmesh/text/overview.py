@@ -61,8 +61,19 @@ def overview(run: Summary, title: str = "Result") -> Table:
     for number, line in enumerate(mcu_lines(run.get("mcu") or {})):
         grid.add_row("" if number else "MCU", Text(line))
     if run["ticks_per_s"] is not None:
-        grid.add_row("Speed", f"{run['ticks_per_s']:,.0f} ticks/s, {MODES[run['mode']]}")
+        grid.add_row("Speed", Text(_speed_text(run)))
     return grid
+
+
+def _speed_text(run: Summary) -> str:
+    speed = f"{run['ticks_per_s']:,.0f} ticks/s, {MODES[run['mode']]}"
+    backends: dict[str, str] = run.get("backends", {})
+    in_python = [joint for joint, backend in backends.items() if backend == "Python"]
+    if not in_python:
+        return f"{speed}, boards in C" if backends else speed
+    if len(in_python) == len(backends):
+        return f"{speed}, boards in Python"
+    return f"{speed}, {', '.join(in_python)} in Python, other boards in C"
 
 
 def _ending_text(run: Summary, tick_s: float) -> str:

@@ -5,6 +5,8 @@ import os
 from module_agent.backend import BackendChoice, choice_of_c, choose_backend
 from module_agent.firmware.config import board_config
 from plant_server.body.native import native_obstacle
+from protocol.edits import LOOP_VARIABLE as LOOP_VARIABLE  # noqa: PLC0414 - part of the interface
+from protocol.edits import active_edits, edits_text
 from protocol.robot.scenario import Scenario
 
 try:
@@ -15,9 +17,6 @@ else:
     LOOP_AVAILABLE = True
 """Whether the C extension was built."""
 
-LOOP_VARIABLE = "DECMESH_LOOP"
-"""Environment variable: "python" disables the native loop, e.g. for debugging."""
-
 
 def loop_obstacle(scenario: Scenario) -> str | None:
     """Return why the native loop cannot run a scenario, whatever its boards' backends."""
@@ -25,6 +24,8 @@ def loop_obstacle(scenario: Scenario) -> str | None:
         return f"{LOOP_VARIABLE}=python is set"
     if not LOOP_AVAILABLE:
         return "the C extension is not built"
+    if edits := active_edits():  # Also those of the firmware: step boards use its link model.
+        return f"the C code lacks {edits_text(edits)}"
     return _feature_obstacle(scenario) or native_obstacle()
 
 

@@ -10,6 +10,7 @@ from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.replay.custom import NamedController, RecordedParts
 from decmesh.recording.replay.deviation import Deviation
 from decmesh.recording.replay.differences import Difference, MismatchError, TickComparison
+from decmesh.recording.replay.edit_cause import edit_cause
 from decmesh.recording.replay.external_boards import ExternalBoardReport, unverified_reports
 from decmesh.recording.replay.message_comparison import MessageComparison
 from decmesh.recording.replay.realtime import RealtimeReplay
@@ -42,6 +43,8 @@ class Verification:
     """Bug fixes since the recording was made that can explain the mismatch."""
     other_engine: str | None = None
     """A message if MuJoCo ran in another version or on another type of machine."""
+    edit: str | None = None
+    """A message if an edit of the Python sources can explain the mismatch."""
     emulated: list[str] = field(default_factory=list)
     """The joints of boards with mailbox firmware, whose instruction counts are not verified."""
     substituted: tuple[str, ...] = ()
@@ -75,6 +78,7 @@ class Verification:
             "largest_deviation": asdict(self.deviation),
             "fixes": self.fixes,
             "other_engine": self.other_engine,
+            "edit": self.edit,
             "emulated": self.emulated,
         }
         if self.realtime is None:
@@ -91,12 +95,7 @@ class Verification:
         """Yield the result as text."""
         if self.mismatches:
             yield from self.mismatches
-            for fix in self.fixes:
-                yield f"the recording predates a bug fix that affects this run: {fix}"
-            if self.other_engine:
-                yield self.other_engine
-            if self.fixes or self.other_arithmetic or self.other_engine:
-                yield f"largest deviation: {self.deviation}"
+            yield from self._causes()
             return
         yield self._headline()
         for board in map(self._of_program, self.external):
@@ -113,6 +112,16 @@ class Verification:
             yield f"not verified: the output of {controller} is taken from the recording"
         if any(controller.has_file for controller in self.not_executed):
             yield "to execute and verify custom code, pass its folder with --controllers FOLDER"
+
+    def _causes(self) -> Iterator[str]:
+        if self.edit:
+            yield self.edit
+        for fix in self.fixes:
+            yield f"the recording predates a bug fix that affects this run: {fix}"
+        if self.other_engine:
+            yield self.other_engine
+        if self.fixes or self.other_arithmetic or self.other_engine:
+            yield f"largest deviation: {self.deviation}"
 
     def _of_program(self, board: ExternalBoardReport) -> ExternalBoardReport:
         """Withdraw a report that compares the built-in board with itself."""
@@ -195,6 +204,7 @@ def verify(
             result.fixes = Origin(head.facts).fixes(head.scenario, events)
         elif stored:
             result.difference = stored.finish(max(0, overview.ticks))
+        result.edit = edit_cause(overview.last.facts) if result.mismatches else None
     return result
 
 

@@ -19,11 +19,20 @@ from decmesh.studies.consensus.rule_network import ProtocolFailedError, RuleNetw
 from decmesh.studies.consensus.step_network import run_step_case
 from decmesh.studies.consensus.wireless_flood import WirelessFlood
 from module_agent.firmware.election.elector import ElectorConfig
+from protocol.edits import active_edits, edits_text, is_edited
 
 BATCH_ARCS = 400_000
 """The size of a batch in epochs times arcs, which takes about one second."""
 BATCH_VOTES = 100_000
 """The same for a protocol that is not vectorised: epochs times boards times rounds."""
+ELECTION_SOURCES = ("module_agent/firmware/election/", "module_agent/firmware/controller.py")
+"""After an edit of these, max-consensus runs board by board, since `Flood` is only a copy."""
+LINK_SOURCES = (
+    "module_agent/firmware/links/",
+    "protocol/robot/link_faults.py",
+    "protocol/robot/random_hash.py",
+)
+WIRELESS_SOURCES = (*ELECTION_SOURCES, "module_agent/firmware/superposition.py")
 
 
 class EpochBatch(NamedTuple):
@@ -54,7 +63,7 @@ def split_into_batches(cases: Iterable[ConsensusCase]) -> list[EpochBatch]:
 
 
 def _batch_epochs(case: ConsensusCase) -> int:
-    if case.vectorised:
+    if case.vectorised and not _needs_edited_election(case):
         return BATCH_ARCS // len(arc_table(case.topology).senders)
     if case.variant.protocol.source is not None or case.variant.protocol.firmware is not None:
         return case.epochs  # Custom code may keep state between epochs.
@@ -103,16 +112,39 @@ def _medium(case: ConsensusCase, epochs: range) -> Flood | WirelessFlood:
     return WirelessFlood(table, case.air, seed=seed, loss=loss, epochs=epochs, period_ticks=ticks)
 
 
+def _needs_edited_election(case: ConsensusCase) -> bool:
+    return case.air is None and is_edited(*ELECTION_SOURCES)
+
+
+def unreached_edit_note(cases: Sequence[ConsensusCase]) -> str | None:
+    """Return a note if the in-process simulation has its own copy of an edited file."""
+    wireless = any(case.air is not None for case in cases)
+    sources = (*LINK_SOURCES, *WIRELESS_SOURCES) if wireless else LINK_SOURCES
+    if not (names := [name for name in active_edits() if name.startswith(sources)]):
+        return None
+    return (
+        f"note: {edits_text(names)} does not reach this measurement, which has its own model of"
+        " the links; measure the edit with a run of a robot"
+    )
+
+
+def _run_board_by_board(case: ConsensusCase, numbers: range) -> list[Epoch]:
+    if case.vectorised:
+        network = RuleNetwork(case._replace(rounds=case.watched_rounds))
+        return [network.observe_epoch(number, case.rounds) for number in numbers]
+    network = RuleNetwork(case)
+    return [network.run_epoch(number) for number in numbers]
+
+
 def run_batch(batch: EpochBatch) -> BatchResult:
     """Run a batch until all epochs agree and R rounds are over, or for `watched_rounds`."""
     case = batch.case
     numbers = range(batch.first, batch.first + batch.epochs)
     if case.variant.protocol.firmware is not None:
         return BatchResult(case, *run_step_case(case))
-    if not case.vectorised:
-        network = RuleNetwork(case)
+    if not case.vectorised or _needs_edited_election(case):
         try:
-            return BatchResult(case, [network.run_epoch(number) for number in numbers])
+            return BatchResult(case, _run_board_by_board(case, numbers))
         except ProtocolFailedError as error:
             return BatchResult(case, [], str(error))
     medium = _medium(case, numbers)

@@ -72,6 +72,29 @@ class RuleNetwork:
         costs = messages, size, agreed_ticks, ends_ticks[-1]
         return Epoch(number, agreed, enabled, None, *costs, wrong=wrong)
 
+    def observe_epoch(self, number: int, latch_round: int) -> Epoch:
+        """Run one election as `flood` does: until agreement, with winners counted at `latch_round`.
+
+        The rounds of this network's case are the limit. Raises `ProtocolFailedError`.
+        """
+        case = self._case
+        urgencies = [urgency(case.seed, board, number) for board in range(case.boards)]
+        inboxes: defaultdict[int, Inboxes] = defaultdict(lambda: defaultdict(list))
+        self._step(number, 0, urgencies, {})
+        largest = max(election.gossip.best for election in self._elections)
+        agreed, enabled = None, 0
+        for round_ in range(1, case.rounds + 1):
+            self._send(number, round_ - 1, inboxes[round_ + case.variant.delay_rounds])
+            self._step(number, round_, urgencies, inboxes.pop(round_, {}))
+            best = [election.gossip.best for election in self._elections]
+            if agreed is None and all(candidate == largest for candidate in best):
+                agreed = round_
+            if round_ == latch_round:
+                enabled = sum(candidate.board == board for board, candidate in enumerate(best))
+            if agreed is not None and round_ >= latch_round:
+                break
+        return Epoch(number, agreed, enabled)
+
     def _election(self, board: int, senders: Sequence[int]) -> Election:
         case, protocol = self._case, self._case.variant.protocol
         voters = case.boards if protocol.name == QUORUM else 0

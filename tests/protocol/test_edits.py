@@ -1,0 +1,231 @@
+"""An edit of Python code that has a copy in C takes effect, and the digest covers all such code."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tomllib
+from functools import partial
+from pathlib import Path
+
+import pytest
+
+from decmesh.launch.native.choice import LOOP_AVAILABLE, choose_loop
+from decmesh.launch.twin import Twin
+from decmesh.recording.replay.edit_cause import edit_cause
+from decmesh.scenario.load import load
+from decmesh.studies.consensus import network
+from decmesh.studies.consensus.run import grid
+from decmesh.studies.consensus.variants import Variant
+from module_agent.assembly import assemble, build_board
+from module_agent.firmware.board_in_c import BoardInC
+from plant_server.body import articulated, body, runge_kutta
+from protocol import checked_sources, edits
+from protocol.arithmetic import functions, portable
+from protocol.checked_sources import BOARD, DELETED, PLANT, changed_sources
+from protocol.process.board_origin import BoardOrigin
+from tests.decmesh.launch.random_robots import random_scenario
+
+ROOT = Path(__file__).parents[2]
+ELECTION = "module_agent/firmware/election/max_consensus.py"
+SENSORS = "plant_server/hardware/sensors.py"
+VARIABLES = edits.BACKEND_VARIABLE, edits.LOOP_VARIABLE, edits.NOTED_VARIABLE
+needs_c = pytest.mark.skipif(not LOOP_AVAILABLE, reason="installed without a C compiler")
+
+
+def test_the_digest_is_current():
+    assert not changed_sources(), "these run in Python now; port any change to C, then: make digest"
+
+
+def test_the_digest_is_installed():
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())
+    data = project["tool"]["setuptools"]["package-data"]["protocol"]
+    assert Path(checked_sources.DIGEST_FILE).name in data
+
+
+def test_every_listed_source_exists():
+    for source in (*BOARD, *PLANT):
+        assert (ROOT / source).exists() or (ROOT / "deploy" / source).exists(), source
+
+
+@needs_c
+def test_the_tests_run_c_even_after_an_edit(monkeypatch):
+    monkeypatch.setattr(edits, "all_edits", lambda: {ELECTION: "1", SENSORS: "2"})
+    scenario = load("paper")
+    assert all(isinstance(board, BoardInC) for board in Twin(scenario, build_board).boards)
+    assert choose_loop(scenario).backend == "C"
+    assert articulated.FastestTree is not articulated.Tree
+    assert body.moved is not runge_kutta.moved
+    assert functions.PORTABLE.sin is not portable.sin
+    assert "=c" in edits.edit_note()
+
+
+def files_called(function):
+    files = set()
+    sys.setprofile(lambda frame, _event, _argument: files.add(frame.f_code.co_filename))
+    try:
+        function()
+    finally:
+        sys.setprofile(None)
+    paths = (Path(file) for file in files if Path(file).is_relative_to(ROOT))
+    names = (path.relative_to(ROOT).as_posix().removeprefix("deploy/") for path in paths)
+    return {name for name in names if not name.startswith((".venv/", "tests/"))}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(6))
+def test_the_digest_covers_every_file_that_a_tick_calls(seed):
+    twin = Twin(random_scenario(seed, legs=1 + (seed == 0), spare_links=seed == 1), assemble)
+
+    def run():
+        for _ in range(150):
+            if not twin.lockstep.plant.over:
+                twin.tick()
+
+    called = files_called(run)
+    assert "module_agent/firmware/board.py" in called
+    loads_custom_code = "module_agent/custom/"  # C boards call it too.
+    assert {n for n in called if not n.startswith((*BOARD, *PLANT, loads_custom_code))} == set()
+
+
+def test_changes_are_found_by_content(tmp_path, monkeypatch):
+    folder = tmp_path / "firmware"
+    folder.mkdir()
+    for name in ("edited", "deleted", "windows"):
+        (folder / f"{name}.py").write_bytes(b"a = 1\nb = 2\n")
+    monkeypatch.setattr(checked_sources, "DIGEST_FILE", tmp_path / "digest")
+    monkeypatch.setattr(checked_sources, "_package_folders", lambda: {"module_agent": tmp_path})
+    assert len(changed_sources()) == 3  # Nothing counts as checked without a digest.
+    checked_sources.write_digest()
+    assert changed_sources() == {}
+
+    (folder / "edited.py").write_bytes(b"a = 2\nb = 1\n")
+    (folder / "windows.py").write_bytes(b"a = 1\r\nb = 2\r\n")
+    (folder / "deleted.py").unlink()
+    for name in ("new.py", ".#edited.py", "edited.py~", "edited copy.py", "notes"):
+        (folder / name).touch()
+    changed = {Path(name).stem: checksum for name, checksum in changed_sources().items()}
+    assert changed.keys() == {"edited", "deleted", "new"}
+    assert changed["deleted"] == DELETED
+
+    monkeypatch.setattr(checked_sources, "_package_folders", dict)
+    assert changed_sources() == {}  # A package that is not installed has no deleted files.
+
+
+@pytest.fixture
+def pretend(monkeypatch):
+    """Return a function that gives this process edits."""
+    for variable in VARIABLES:
+        monkeypatch.delenv(variable)
+    return lambda files: monkeypatch.setattr(edits, "all_edits", lambda: files)
+
+
+@needs_c
+@pytest.mark.parametrize(
+    ("file", "boards"),
+    [(ELECTION, "Python"), (SENSORS, "C"), ("protocol/wire/frames.py", "Python")],
+)
+def test_only_the_edited_side_falls_back(pretend, file, boards):
+    pretend({file: "1"})
+    twin = Twin(load("paper"), build_board)
+    assert set(twin.backends().values()) == {boards}
+    assert {isinstance(board, BoardInC) for board in twin.boards} == {boards == "C"}
+    backend, reason = choose_loop(twin.scenario)
+    assert (backend, file in reason) == ("Python", True)
+    assert (edits.edit_note(board_only=True) is None) == (boards == "C")
+
+
+@pytest.mark.parametrize(
+    ("facts", "local", "named"),
+    [
+        ({"edits": {ELECTION: "1"}}, {}, ELECTION),
+        ({}, {SENSORS: "1"}, SENSORS),
+        ({"edits": {ELECTION: "1"}}, {ELECTION: "2"}, ELECTION),
+        ({"board_edits": {"hip": "0123abcd"}}, {}, "hip"),
+        ({"edits": {ELECTION: "1"}}, {ELECTION: "1"}, None),
+        ({}, {}, None),
+    ],
+)
+def test_a_replay_names_an_edit_on_either_side(pretend, facts, local, named):
+    pretend(local)
+    assert edit_cause(facts) is None if named is None else named in edit_cause(facts)
+
+
+def test_only_valid_origins_are_recorded():
+    origin = BoardOrigin("Python", "0123abcd")
+    assert BoardOrigin.parse(f"sin=1;built-in;{origin.parameters()}") == origin
+    assert BoardOrigin.parse("backend=C;edit=[red]") == ("C", "")
+    assert BoardOrigin.parse("built-in") is BoardOrigin.parse("backend=Rust") is None
+
+
+@pytest.mark.parametrize("delay_ticks", [0, 2])
+def test_consensus_board_by_board_equals_the_flood(pretend, monkeypatch, delay_ticks):
+    cases = grid(boards=[5], graphs=["line", "ring"], losses=[0.4], rounds=None, epochs=12, seed=3)
+    variant = Variant(delay_ticks=delay_ticks)
+    batches = [network.EpochBatch(case._replace(variant=variant), 2, 10) for case in cases]
+    pretend({})
+    expected = list(map(network.run_batch, batches))
+    pretend({ELECTION: "1"})
+    monkeypatch.delattr(network, "Flood")
+    assert list(map(network.run_batch, batches)) == expected
+
+
+def decmesh(folder, *arguments, shadow=None):
+    environment = {name: value for name, value in os.environ.items() if name not in VARIABLES}
+    environment |= {"COLUMNS": "400"} | ({"PYTHONPATH": str(shadow)} if shadow else {})
+    command = [sys.executable, "-m", "decmesh", *arguments]
+    return subprocess.run(
+        command, cwd=folder, env=environment, capture_output=True, text=True, check=False
+    )
+
+
+@pytest.fixture(scope="module")
+def edited(tmp_path_factory):
+    """Return a folder with a copy of `module_agent`, in which the hip wins every election."""
+    folder = tmp_path_factory.mktemp("edited")
+    shutil.copytree(ROOT / "module_agent", folder / "module_agent")
+    source = (folder / ELECTION).read_text()
+    assert "Candidate(now.urgency," in source
+    (folder / ELECTION).write_text(source.replace("Candidate(now.urgency,", "Candidate(1.0,"))
+    return folder
+
+
+@needs_c
+@pytest.mark.processes
+def test_an_edit_changes_runs_and_explains_their_replay(edited, tmp_path):
+    run = partial(decmesh, tmp_path, "run", "paper", "--duration", "0.6", "--out")
+    plain = run("plain", "--twin")
+    outputs = run("twin", "--twin", shadow=edited), run("processes", shadow=edited)
+    before, twin, processes = (
+        json.loads((tmp_path / name / "summary.json").read_text())
+        for name in ("plain", "twin", "processes")
+    )
+    assert before["state_sha256"] != twin["state_sha256"] == processes["state_sha256"]
+    assert before["backends"] == dict.fromkeys(("ankle", "knee", "hip"), "C")
+    assert twin["backends"] == processes["backends"] == dict.fromkeys(before["backends"], "Python")
+    assert "boards in C" in plain.stdout
+    for output in outputs:
+        assert output.stderr.count(ELECTION) == 1
+        assert "boards in Python" in output.stdout
+
+    assert decmesh(tmp_path, "replay", "processes", shadow=edited).returncode == 0
+    for name, shadow in (("processes", None), ("plain", edited)):
+        replay = json.loads(decmesh(tmp_path, "replay", name, "--json", shadow=shadow).stdout)
+        assert not replay["identical"]
+        assert ELECTION in replay["edit"]
+
+
+@needs_c
+@pytest.mark.processes
+def test_a_journal_keeps_the_results_of_an_edit_apart(edited, tmp_path):
+    def keys(shadow):
+        options = "--boards", "4", "--graph", "line", "--loss", "0", "--epochs", "5", "--out", "out"
+        assert decmesh(tmp_path, "measure", "consensus", *options, shadow=shadow).returncode == 0
+        lines = (tmp_path / "out" / "runs.jsonl").read_text().splitlines()
+        return [json.loads(line)["digest"] for line in lines]
+
+    assert len(keys(None)) == 1
+    both = keys(edited)
+    assert len(set(both)) == 2
+    assert keys(edited) == keys(None) == both
