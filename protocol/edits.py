@@ -87,13 +87,12 @@ def print_edit_note(*, board_only: bool = False) -> None:
 
 def _effect(edits: Edits, *, board_only: bool) -> str:
     change = f"in Python instead of C to apply {edits_text(edits)}"
-    cost = "in-process runs take 10 to 50 times as long"
     if not board_edits():
-        return f"the plant runs {change}; {cost}"
+        return f"the plant runs {change}; in-process runs take about 20 times as long"
     chips = "an emulated chip with mailbox firmware runs without the edit"
     if board_only:
-        return f"this board runs {change}; it computes about 10 times as long, and {chips}"
-    return f"the boards run {change}; {cost}, and {chips}"
+        return f"this board runs {change}; its ticks take longer, and {chips}"
+    return f"the boards run {change}; in-process runs take about 100 times as long, and {chips}"
 
 
 def _unless_forced(variable: str, sources: tuple[str, ...], edits: Edits | None) -> Edits:

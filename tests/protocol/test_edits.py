@@ -10,6 +10,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from decmesh.launch.native.choice import LOOP_AVAILABLE, choose_loop
 from decmesh.launch.twin import Twin
@@ -26,10 +27,13 @@ from protocol.arithmetic import functions, portable
 from protocol.checked_sources import BOARD, DELETED, PLANT, changed_sources
 from protocol.process.board_origin import BoardOrigin
 from tests.decmesh.launch.random_robots import random_scenario
+from tests.decmesh.launch.test_native_step_boards import random_step_scenario
 
 ROOT = Path(__file__).parents[2]
 ELECTION = "module_agent/firmware/election/max_consensus.py"
 SENSORS = "plant_server/hardware/sensors.py"
+WITHOUT_COPY = ("module_agent/custom/", "protocol/process/streams.py")
+"""Custom code and printed text, which the C code leaves to Python."""
 VARIABLES = edits.BACKEND_VARIABLE, edits.LOOP_VARIABLE, edits.NOTED_VARIABLE
 needs_c = pytest.mark.skipif(not LOOP_AVAILABLE, reason="installed without a C compiler")
 
@@ -73,20 +77,31 @@ def files_called(function):
     return {name for name in names if not name.startswith((".venv/", "tests/"))}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", range(6))
-def test_the_digest_covers_every_file_that_a_tick_calls(seed):
-    twin = Twin(random_scenario(seed, legs=1 + (seed == 0), spare_links=seed == 1), assemble)
-
+def unlisted_files_of_ticks(twin):
     def run():
         for _ in range(150):
             if not twin.lockstep.plant.over:
                 twin.tick()
 
     called = files_called(run)
-    assert "module_agent/firmware/board.py" in called
-    loads_custom_code = "module_agent/custom/"  # C boards call it too.
-    assert {n for n in called if not n.startswith((*BOARD, *PLANT, loads_custom_code))} == set()
+    assert "plant_server/session/plant.py" in called
+    return {name for name in called if not name.startswith((*BOARD, *PLANT, *WITHOUT_COPY))}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(6))
+def test_the_digest_covers_every_file_that_a_tick_calls(seed):
+    scenario = random_scenario(seed, legs=1 + (seed == 0), spare_links=seed == 1)
+    assert unlisted_files_of_ticks(Twin(scenario, assemble)) == set()
+
+
+@needs_c
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(2))
+def test_the_digest_covers_the_ticks_of_step_boards(seed):
+    without_boots = replace(random_step_scenario(seed), events=())
+    twin = Twin(without_boots, build_board)
+    assert unlisted_files_of_ticks(twin) == set()
 
 
 def test_changes_are_found_by_content(tmp_path, monkeypatch):

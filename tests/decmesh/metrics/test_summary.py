@@ -19,7 +19,7 @@ KEYS = {
     "ticks_per_s", "state_sha256", "logical_sha256", "indices", "energy_j", "com_path",
     "consensus", "realtime", "deaths", "faults", "degraded", "foot", "chatter", "versions",
     "sole_needed", "verdicts", "requirements", "plugs", "heals", "mcu", "bus", "failsafe",
-    "arithmetic", "portable_plant", "collapse",
+    "arithmetic", "portable_plant", "collapse", "backends",
 }  # fmt: skip
 
 
