@@ -109,7 +109,8 @@ def lasting_faults():
 
 def measure_verdicts(pool, options):
     no_link = event("cut", 0.0, link="left_ankle-right_ankle")
-    for source, (name, fault, settings) in product(options.sources, lasting_faults()):
+    for source, (name, fault, needed) in product(options.sources, lasting_faults()):
+        settings = (*needed, *options.set)
         plans = {
             "planar": Plan(source, events=(fault,), settings=(*settings, ONE_LEG)),
             "two legs": Plan(source, events=(fault,), settings=settings),

@@ -84,6 +84,9 @@ def without_compute_time(entry: TickTrace) -> TickTrace:
     return entry._replace(busy_us=0, marks=entry.marks & ~Mark.LATE)
 
 
+TIMEOUT = ["network.neighbour_timeout_ms=3", "election.incomplete=keep-last", "run.duration_s=0.5"]
+
+
 @pytest.mark.parametrize(
     ("source", "host", "settings"),
     [
@@ -93,6 +96,7 @@ def without_compute_time(entry: TickTrace) -> TickTrace:
         ("lossy", Host(busy=0.05, busy_ns=12 * MS), [*ESTIMATORS, *SERVO_VARIANTS, OFF_AXIS]),
         ("lossy", Host(busy=0.05, busy_ns=15 * MS), ["realtime.missed=catch-up"]),
         ("lossy", Host(busy=0.05, busy_ns=12 * MS), [RING, "run.duration_s=0.3"]),
+        ("lossy", Host(busy=0.05, busy_ns=12 * MS), TIMEOUT),
         ("two-arms", Host(loss=0.02), ["run.duration_s=0.3"]),
         ("paper", Host(busy=0.02, busy_ns=8 * MS, loss=0.02), failsafe_faults.SETTINGS),
     ],

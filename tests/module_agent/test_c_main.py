@@ -57,6 +57,7 @@ def test_an_observation_for_the_predecessor_is_ignored(sanitized, scenario, file
         "run.link_frame=compact",
         "bus.kind=uart",
         "election=quorum",
+        "network.neighbour_timeout_ms=10",
         "failsafe.mode=fail-operational",
     ],
 )

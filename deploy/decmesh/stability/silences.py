@@ -2,7 +2,8 @@
 
 A worst-case bound would reject good timeouts: 10 ms of jitter allows 10 ms of silence, but almost
 never causes it. The arrivals are therefore drawn with the firmware's link model and the run's seed,
-after the bus has carried the largest frames. In realtime, every board is assumed to be on time.
+after the bus has carried the largest frames. In realtime, the boards' periods are not aligned
+exactly, so a frame can miss one more of them. Stalls of the host are not predicted.
 """
 
 from collections.abc import Iterable, Iterator
@@ -35,7 +36,7 @@ def timeout_warnings(scenario: Scenario) -> Iterator[str]:
     longest_ticks = max(silences.values())
     yield (
         f"network.neighbour_timeout_ms: {timeout_ticks * tick_ms:g} ms is too short, so boards take"
-        f" working neighbours for absent; the links {names}{more} are silent for up to"
+        f" working neighbours for absent; the links {names}{more} can be silent for up to"
         f" {longest_ticks * tick_ms:g} ms without any event; use at least --set"
         f" network.neighbour_timeout_ms={(longest_ticks + 1) * tick_ms:.12g}"
     )
@@ -59,7 +60,8 @@ def longest_silences(scenario: Scenario) -> dict[Link, int]:
         }
         # The last frame of the warm-up arrives in slot 0.
         gaps = pairwise(sorted({0, *slots, end_slot}))
-        silences[link] = period * max((later - earlier - 1 for earlier, later in gaps), default=0)
+        silent_slots = max((later - earlier - 1 for earlier, later in gaps), default=0)
+        silences[link] = period * (silent_slots + (scenario.realtime is not None))
     return silences
 
 

@@ -142,6 +142,8 @@ def random_scenario(seed):
     settings = [setting for group in SETTINGS if random.random() < 0.35 for setting in group]
     settings += ELECTIONS[seed % len(ELECTIONS)]
     settings += [RING] * (seed in RING_SEEDS)
+    if random.random() < 0.5:
+        settings.append(f"network.neighbour_timeout_ms={random.choice((1, 5, 10))}")
     return resolved(written, ["run.mode=realtime", "run.duration_s=0.3", *settings])
 
 
