@@ -1,4 +1,4 @@
-"""Readable transcripts of one epoch of three boards: `election*.txt` beside this file.
+"""Readable transcripts of elections among three boards: `election*.txt` beside this file.
 
 They are built from the torque frames, each of which holds its tick's gossip and a receipt for every
 consumed frame. After a change to the election, run `pytest tests/transcripts --rewrite-transcripts`
@@ -8,6 +8,7 @@ and review the diff.
 from collections.abc import Iterator
 from math import degrees
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
@@ -19,83 +20,122 @@ from protocol.wire.frames import TorqueFrame, decode
 JOINTS = ("ankle", "knee", "hip")
 LEANING = ["board.0.initial_deg=4", "board.1.initial_deg=4", "board.2.initial_deg=8"]
 """The body leans forward, the trunk most, so the hip is most urgent and the ankle next."""
-FIRST_TICK, ROUNDS = 0, 2
-LOST = """
-[[event]]
-at_s = 0.002
-do = "cut"
-link = "knee-ankle"
-one_way = true
-duration_s = 0.001
-"""
-CASES = {
-    "election.txt": ("Every frame arrives.", ""),
-    "election_one_frame_lost.txt": ("The knee's last frame to the ankle is lost.", LOST),
+PERIOD_TICKS, ROUNDS = 20, 2
+LEGEND = """\
+A board's urgency w is its distance from its reference. The most urgent board may move: y = 1.
+In each tick a board sends the largest w that it knows, with the name of its owner. Its
+neighbours receive that in the next tick. After round 2, each board sets its y."""
+
+Ticks = dict[int, list[TorqueFrame | None]]
+"""The torque frame of each board by tick; None while the board is unplugged."""
+
+
+class Story(NamedTuple):
+    title: str
+    events: str
+    leaders: tuple[str, ...]
+    """The boards that may move, for each epoch."""
+    detailed_epochs: tuple[int, ...] = (0,)
+
+
+STORIES = {
+    "election.txt": Story("Every frame arrives.", "", ("hip",)),
+    "election_one_frame_lost.txt": Story(
+        "The knee's last frame to the ankle is lost.",
+        '{at_s=0.002, do="cut", link="knee-ankle", one_way=true, duration_s=0.001}',
+        ("ankle and hip",),
+    ),
+    "election_delayed_vote.txt": Story(
+        "The hip's frames reach the knee one tick late, so the ankle never receives the hip's w.",
+        '{at_s=0, do="delay", link="hip-knee", one_way=true, delay_ms=1, duration_s=0.01}',
+        ("ankle and hip", "hip"),
+    ),
+    "election_cut.txt": Story(
+        "The link between knee and hip is cut until tick 10, so each side elects a leader.",
+        '{at_s=0, do="cut", link="knee-hip", duration_s=0.01}',
+        ("ankle and hip", "hip"),
+    ),
+    "election_leader_returns.txt": Story(
+        "The hip leads, is unplugged in tick 5 and is plugged in again in tick 25.",
+        '{at_s=0.005, do="unplug", joint="hip"}, {at_s=0.025, do="plug", joint="hip"}',
+        ("hip", "ankle", "hip"),
+        detailed_epochs=(1, 2),
+    ),
 }
 
 
-def run_epoch(events: str, folder: Path) -> list[list[TorqueFrame]]:
-    """Return the torque frames of each tick of the epoch, up to the latch."""
+def run_story(story: Story, folder: Path) -> Ticks:
     source = folder / "scenario.toml"
-    text = f'extends = "paper"\n[run]\nduration_s = 0.01\n{events}'
-    source.write_text(text, encoding="utf-8")
-    records, _ = run_twin(load(str(source), LEANING))
-    return [
-        [decode(TorqueFrame, answer) for answer in record.answers]
+    source.write_text(f'extends = "paper"\nevent = [{story.events}]', encoding="utf-8")
+    period_s = PERIOD_TICKS / 1000
+    timing = [f"election.period_s={period_s}", f"run.duration_s={len(story.leaders) * period_s}"]
+    records, _ = run_twin(load(str(source), [*LEANING, *timing]))
+    return {
+        record.tick: [decode(TorqueFrame, answer) if answer else None for answer in record.answers]
         for record in records
-        if FIRST_TICK <= record.tick <= FIRST_TICK + ROUNDS
-    ]
+    }
 
 
-def best(frame: TorqueFrame) -> str:
+def best(frame: TorqueFrame | None) -> str:
+    assert frame is not None
     return f"{JOINTS[frame.candidate]} {degrees(frame.urgency):.1f}°"
 
 
-def describe_received(board: int, frame: TorqueFrame, before: list[TorqueFrame]) -> str:
+def describe_received(board: int, frame: TorqueFrame, ticks: Ticks) -> str:
     """Describe the neighbours' frames that a board consumed, according to its receipts."""
-    entries = [
-        f"{JOINTS[neighbour]}: {best(before[neighbour])}"
-        if receipt.heard_mask & 1
-        else f"{JOINTS[neighbour]}: nothing"
-        for neighbour, receipt in zip(
-            in_line(len(JOINTS)).adjacency[board], frame.links, strict=True
-        )
-    ]
-    return ", ".join(entries)
+    entries = []
+    for neighbour, receipt in zip(in_line(len(JOINTS)).adjacency[board], frame.links, strict=True):
+        mask = receipt.heard_mask
+        sent_ticks = [frame.tick - 1 - age for age in range(mask.bit_length()) if mask >> age & 1]
+        votes = [
+            best(ticks[sent][neighbour]) + ("" if sent == frame.tick - 1 else f" (of tick {sent})")
+            for sent in sent_ticks
+            if sent >= frame.epoch * PERIOD_TICKS
+        ]
+        entries.append(f"from {JOINTS[neighbour]}: {' and '.join(votes) or 'no vote'}")
+    return "; ".join(entries)
 
 
-def transcript(title: str, ticks: list[list[TorqueFrame]]) -> Iterator[str]:
-    yield f"One epoch of three boards, {ROUNDS} rounds. {title}"
-    yield "w: how far a board is from its reference. Who has the largest may move: y = 1."
-    yield "In each round a board says whose w is the largest that it knows of, and how large it is;"
-    yield "its neighbours hear that in the next tick. After the last round each decides its y."
-    for number, frames in enumerate(ticks):
-        tick = FIRST_TICK + number
-        yield ""
-        if number == 0:
-            yield f"tick {tick}   the epoch begins: each board says its own w"
-            for board, frame in enumerate(frames):
-                assert frame.candidate == board
-                yield f"  {JOINTS[board]:6} says {best(frame)}"
+def describe_round(tick: int, ticks: Ticks) -> Iterator[str]:
+    number = tick % PERIOD_TICKS
+    yield f"tick {tick}   " + (f"round {number}" if number else "each board sends its own w")
+    for board, frame in enumerate(ticks[tick]):
+        if frame is None:
+            yield f"  {JOINTS[board]:6} is unplugged"
             continue
-        heading = "round {0}, the last: each board decides" if number == ROUNDS else "round {0}"
-        yield f"tick {tick}   {heading.format(number)}"
-        for board, frame in enumerate(frames):
-            assert frame.round == number
-            yield f"  {JOINTS[board]:6} hears {describe_received(board, frame, ticks[number - 1])}"
-            y = f", so y = {frame.enabled}" if number == ROUNDS else ""
-            yield f"  {'':6} knows {best(frame)}{y}"
-    enabled = [JOINTS[board] for board, frame in enumerate(ticks[-1]) if frame.enabled]
-    yield ""
-    yield f"May move in this epoch: {' and '.join(enabled) or 'nobody'}."
+        assert frame.round == number
+        if number == 0:
+            assert frame.candidate == board
+            yield f"  {JOINTS[board]:6} sends {best(frame)}"
+            continue
+        y = f", so y = {frame.enabled}" if number == ROUNDS else ""
+        yield f"  {JOINTS[board]:6} receives {describe_received(board, frame, ticks)}"
+        yield f"  {'':6} knows {best(frame)}{y}"
 
 
-@pytest.mark.parametrize("name", CASES)
-def test_epoch_matches_its_transcript(
+def leaders(epoch: int, ticks: Ticks) -> str:
+    frames = ticks[epoch * PERIOD_TICKS + ROUNDS]
+    return " and ".join(JOINTS[board] for board, at in enumerate(frames) if at and at.enabled)
+
+
+def paragraphs(story: Story, ticks: Ticks) -> Iterator[str]:
+    yield story.title
+    yield LEGEND
+    for epoch in range(len(story.leaders)):
+        for number in range(ROUNDS + 1) if epoch in story.detailed_epochs else ():
+            yield "\n".join(describe_round(epoch * PERIOD_TICKS + number, ticks))
+        latch = epoch * PERIOD_TICKS + ROUNDS
+        yield f"Epoch {epoch}: from tick {latch}, {leaders(epoch, ticks)} may move."
+
+
+@pytest.mark.parametrize("name", STORIES)
+def test_election_matches_its_transcript(
     name: str, tmp_path: Path, pytestconfig: pytest.Config
 ) -> None:
-    title, events = CASES[name]
-    text = "\n".join(transcript(title, run_epoch(events, tmp_path))) + "\n"
+    story = STORIES[name]
+    ticks = run_story(story, tmp_path)
+    assert tuple(leaders(epoch, ticks) for epoch in range(len(story.leaders))) == story.leaders
+    text = "\n\n".join(paragraphs(story, ticks)) + "\n"
     stored = Path(__file__).with_name(name)
     if pytestconfig.getoption("--rewrite-transcripts"):
         stored.write_text(text, encoding="utf-8")
