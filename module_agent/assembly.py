@@ -1,39 +1,37 @@
 """Assembly of a board from the parts that its configuration selects.
 
 This module chooses the class of each part: a built-in or a sandboxed custom controller, and a link
-receiver that waits for each tick's frame or a mailbox that keeps the newest ones. `Board` does not
-depend on these choices.
+receiver that waits for each tick's frame or a mailbox that keeps the newest ones. `composition`
+connects them, and `Board` does not depend on these choices.
 """
 
+from collections.abc import Sequence
 from functools import partial
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from module_agent.backend import build_in_c, try_in_c
 from module_agent.custom.board_modules import one_board
 from module_agent.custom.sandbox import SandboxedController, SandboxedRule
-from module_agent.firmware.board import Board, Parts
+from module_agent.firmware.board import Board
+from module_agent.firmware.board_log import BoardLog
 from module_agent.firmware.calling_board import CallingBoard
+from module_agent.firmware.composition import Components, compose
 from module_agent.firmware.config import BoardConfig, Source
-from module_agent.firmware.control.compensation import estimated_support, with_compensation
+from module_agent.firmware.control.compensation import with_compensation
 from module_agent.firmware.control.servo import Servo, plain_servo
 from module_agent.firmware.control.servo_variants import with_variants
-from module_agent.firmware.control.sideways_balance import SidewaysBalance
 from module_agent.firmware.controller import Controller, ElectionRule
-from module_agent.firmware.election.epochs import Election
+from module_agent.firmware.election.epochs import Election, NoElection
 from module_agent.firmware.election.lease import LeasedElection
 from module_agent.firmware.election.protocols import PROTOCOLS
 from module_agent.firmware.election.quorum import Quorum
 from module_agent.firmware.election.rounded_rule import RoundedRule
 from module_agent.firmware.election.wireless_consensus import AirElection
 from module_agent.firmware.failsafe.sensor_trust import SensorSelector
-from module_agent.firmware.failsafe.supervisor import Supervisor
 from module_agent.firmware.failsafe.view import ReconstructingView
-from module_agent.firmware.firmware import Firmware
-from module_agent.firmware.links.frame_writer import FrameWriter
+from module_agent.firmware.firmware import Firmware, LoadReport
 from module_agent.firmware.links.link_model import link_models
 from module_agent.firmware.links.link_receiver import LinkEnd, LinkReceiver
-from module_agent.firmware.links.relay import Relay
-from module_agent.firmware.missed_deadline import MissedDeadline
 from module_agent.firmware.realtime.board import RealtimeBoard
 from module_agent.firmware.realtime.cycle import Cycle, MonitoredCycle
 from module_agent.firmware.realtime.mailbox import Mailbox
@@ -43,9 +41,15 @@ from module_agent.firmware.sensing.readings import Sensing
 from module_agent.firmware.superposition import Antenna
 from module_agent.step.board import StepBoard
 from module_agent.step.engine import StepEngine
-from protocol.robot.clocks import Clock
-from protocol.robot.hardware import STEADY
 from protocol.robot.scenario import ScenarioError
+
+
+class LoadedServo(NamedTuple):
+    """A board's controller. One in C that really runs also has a log, and reports its CPU load."""
+
+    controller: Controller
+    log: BoardLog | None = None
+    load_report: LoadReport | None = None
 
 
 class CustomParts(Protocol):
@@ -55,7 +59,7 @@ class CustomParts(Protocol):
         """Return the custom controller that `source` refers to."""
         ...
 
-    def compiled_servo(self, config: BoardConfig, run_id: int, incarnation: int) -> Controller:
+    def compiled_servo(self, config: BoardConfig, run_id: int, incarnation: int) -> LoadedServo:
         """Return the controller of a board whose control law is in C."""
         ...
 
@@ -75,11 +79,12 @@ class SandboxedParts:
         """Load the custom controller in a sandbox."""
         return SandboxedController(source, config)
 
-    def compiled_servo(self, config: BoardConfig, run_id: int, incarnation: int) -> Controller:
+    def compiled_servo(self, config: BoardConfig, run_id: int, incarnation: int) -> LoadedServo:
         """Start a control law in C. Raises `ScenarioError`."""
         from module_agent.step.servo import CompiledServo  # noqa: PLC0415 - other boards start faster without it
 
-        return CompiledServo(config, run_id, incarnation)
+        servo = CompiledServo(config, run_id, incarnation)
+        return LoadedServo(controller=servo, log=servo.log, load_report=servo.load_report)
 
     def rule(self, source: Source, config: BoardConfig, _incarnation: int) -> ElectionRule:
         """Load the custom election rule in a sandbox."""
@@ -108,10 +113,7 @@ def assemble(
     receivers = [
         LinkReceiver(link, run_id=run_id, boards=config.boards) for link in link_models(config)
     ]
-    parts = _build_parts(config, receivers, custom, run_id=run_id, incarnation=incarnation)
-    board = Board(config, parts, run_id=run_id, incarnation=incarnation)
-    _connect_reports(board, board.servo)
-    return board
+    return _build_python_board(config, receivers, custom, run_id=run_id, incarnation=incarnation)
 
 
 def build_board(
@@ -142,8 +144,9 @@ def build_native_board(
     if isinstance(in_c, CallingBoard):
         with one_board():
             if config.controller is not None:
-                in_c.servo = _custom_servo(config, custom, run_id, incarnation)
-                _connect_reports(in_c, in_c.servo)
+                servo = _custom_servo(config, custom, run_id, incarnation)
+                in_c.servo = servo.controller
+                _connect_reports(in_c, servo)
             if config.python_election:
                 in_c.election = _build_election(config, custom, incarnation, always_buffers=False)
     return in_c or assemble(config, run_id, incarnation, custom=custom)
@@ -171,13 +174,14 @@ def assemble_realtime(
         Mailbox(link, translator, run_id=run_id, boards=slot_config.boards)
         for link in link_models(slot_config)
     ]
-    identity = {"run_id": run_id, "incarnation": incarnation}
-    board = Board(
+    board = _build_python_board(
         slot_config,
-        _build_parts(slot_config, mailboxes, custom, translator=translator, **identity),
-        **identity,
+        mailboxes,
+        custom,
+        run_id=run_id,
+        incarnation=incarnation,
+        translator=translator,
     )
-    _connect_reports(board, board.servo)
     return RealtimeBoard(board, translator, mailboxes)
 
 
@@ -194,62 +198,37 @@ def prepare_code(config: BoardConfig) -> BoardConfig:
     return config
 
 
-def _connect_reports(board: Firmware, servo: Controller) -> None:
-    """Give a board the log and the CPU load of its controller in C. A recorded one has neither."""
-    if board.config.compiled is not None:
-        board.log = getattr(servo, "log", None)
-        board.controller_load = getattr(servo, "load_report", None)
+def _connect_reports(board: Firmware, servo: LoadedServo) -> None:
+    board.log, board.controller_load = servo.log, servo.load_report
 
 
-def _build_parts(
+def _build_python_board(
     config: BoardConfig,
-    links: "list[LinkReceiver] | list[Mailbox]",
+    receivers: Sequence[LinkEnd],
     custom: CustomParts,
     *,
     run_id: int,
     incarnation: int,
     translator: SlotTranslator | None = None,
-) -> Parts:
-    view = _build_view(config, translator)
-    ends: list[LinkEnd] = [*links]
-    relay = Relay(config, translator) if config.relays else None
-    writer = FrameWriter(
-        config,
-        ends,
-        view,
-        run_id=run_id,
-        incarnation=incarnation,
-        translator=translator,
-        relay=relay,
-    )
+) -> Board:
     with one_board():
-        servo, plain = _build_servo(config, custom, run_id, incarnation)
+        servo, built_in_servo = _build_servo(config, custom, run_id, incarnation)
         election = _build_election(
             config, custom, incarnation, always_buffers=translator is not None
         )
-    return Parts(
-        receivers=ends,
+    components = Components(
+        receivers=receivers,
         sensing=_build_sensing(config),
-        view=view,
-        writer=writer,
-        servo=servo,
-        election=election,
-        missed_deadline=_build_missed_deadline(config),
-        support=estimated_support(servo, config),
-        supervisor=Supervisor(config, view, plain)
-        if isinstance(view, ReconstructingView)
-        else None,
-        relay=relay,
-        sideways=None if config.sideways is None else SidewaysBalance(config),
+        view=_build_view(config, translator),
+        election=election or NoElection(config.index),
+        controller=servo.controller,
+        built_in_servo=built_in_servo,
+        translator=translator,
     )
-
-
-def _build_missed_deadline(config: BoardConfig) -> MissedDeadline | None:
-    if config.clock == STEADY:
-        return None
-    clock = Clock(config.clock, seed=config.seed, board=config.index, tick_s=config.tick_s)
-    forwards = config.relays and config.rule is None and config.protocol == "max-consensus"
-    return MissedDeadline(clock, config.election, forwards_votes=forwards)
+    parts = compose(config, components, run_id=run_id, incarnation=incarnation)
+    board = Board(config, parts, run_id=run_id, incarnation=incarnation)
+    _connect_reports(board, servo)
+    return board
 
 
 def _build_sensing(config: BoardConfig) -> Sensing:
@@ -287,21 +266,21 @@ def _build_view(config: BoardConfig, translator: SlotTranslator | None) -> BodyV
 
 def _build_servo(
     config: BoardConfig, custom: CustomParts, run_id: int, incarnation: int
-) -> tuple[Controller, Servo | None]:
+) -> tuple[LoadedServo, Servo | None]:
     """Return the board's controller, and the built-in servo within it."""
     if config.controller is not None:
         return _custom_servo(config, custom, run_id, incarnation), None
     plain = plain_servo(config)
-    return with_compensation(with_variants(plain, config), config), plain
+    return LoadedServo(with_compensation(with_variants(plain, config), config)), plain
 
 
 def _custom_servo(
     config: BoardConfig, custom: CustomParts, run_id: int, incarnation: int
-) -> Controller:
+) -> LoadedServo:
     assert config.controller is not None
     if config.compiled is not None:
         return custom.compiled_servo(config, run_id, incarnation)
-    return custom.servo(config.controller, config, incarnation)
+    return LoadedServo(custom.servo(config.controller, config, incarnation))
 
 
 def _build_election(

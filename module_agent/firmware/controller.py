@@ -67,6 +67,13 @@ class Controller(Protocol):
         ...
 
 
+class FinalTorque:
+    """Base of a controller whose torques reach the motor unchanged, such as recorded ones.
+
+    They already contain the changes of the fail-operational mode and of the sideways balance.
+    """
+
+
 class Candidate(NamedTuple):
     """An urgency (0 to 1e6) and a board index. Ordered by urgency; the higher index wins a tie."""
 

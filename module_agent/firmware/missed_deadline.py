@@ -18,6 +18,7 @@ from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.election.epochs import ReceivedGossip
 from module_agent.firmware.election.lease import revokes_repeated_y
 from module_agent.firmware.links.frame_writer import TickOutput
+from module_agent.firmware.sensing.body_view import BodyView
 from protocol.robot.clocks import Clock
 
 
@@ -25,15 +26,15 @@ class MissedDeadline:
     """Selector of a board's output: the current one, or the previous one in a late tick."""
 
     def __init__(
-        self, clock: Clock, election: ElectionConfig | None = None, *, forwards_votes: bool = False
+        self, clock: Clock, view: BodyView, election: ElectionConfig | None, *, forwards_votes: bool
     ) -> None:
         self._forwards_votes = forwards_votes
-        self._clock = clock
+        self._clock, self._view = clock, view
         self._election = election
         self._last: TickOutput | None = None
 
-    def output(
-        self, tick: int, computed: TickOutput, received: Sequence[ReceivedGossip] = ()
+    def filter(
+        self, tick: int, computed: TickOutput, received: Sequence[ReceivedGossip]
     ) -> TickOutput:
         """Return the output to send in `tick`. Ticks must be consecutive."""
         if self._last is None or not self._clock.late(tick):
@@ -44,4 +45,5 @@ class MissedDeadline:
             votes = [self._last.sent_gossip, *(vote for _, vote in received if not vote.silent)]
             best = max(votes, key=lambda vote: (vote.epoch, vote.best))
             self._last = self._last._replace(sent_gossip=best._replace(payload=()))
+        self._view.output_was_late = self._last is not computed
         return self._last

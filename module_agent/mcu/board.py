@@ -11,7 +11,7 @@ If the chip faults, the host board takes over in the fault state, as after a fai
 import struct
 from collections import Counter
 
-from module_agent.firmware.board import Board, Parts
+from module_agent.firmware.board import Board
 from module_agent.firmware.board_log import BoardLog
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.controller import FaultError
@@ -69,8 +69,7 @@ class EmulatedBoard(Board):
                 f"{image.path}: no symbol {MAILBOX_SYMBOL}, so it is step firmware with its own "
                 "protocol; run it with mcu.elf on every board, or link mailbox.c"
             )
-        parts = Parts(*(getattr(host, name) for name in Parts._fields))
-        super().__init__(host.config, parts, run_id=host.run_id, incarnation=host.incarnation)
+        super().__init__(host.config, host.parts, run_id=host.run_id, incarnation=host.incarnation)
         self.image = image
         self.instructions = 0
         """Instructions executed in the last tick; 0 once the chip has faulted."""
@@ -93,9 +92,7 @@ class EmulatedBoard(Board):
         if self.fault is not None:
             return super().tick(observation)
         tick = observation.tick
-        if self.next_tick is None:
-            self._start_syncing(tick)
-        self.next_tick = tick + 1
+        self._begin_tick(tick, observation)  # The host needs the commands for its link models.
         try:
             reply = self._chip.exchange(self._request(observation))
             actuation = self._actuation(tick, reply)
@@ -117,15 +114,12 @@ class EmulatedBoard(Board):
         self._chip.clear_counts()
 
     def _request(self, observation: Observation) -> list[MailboxRecord]:
-        if observation.command:
-            self.apply_command(observation.command)  # It may change a link model.
         records = [MailboxRecord(RecordKind.OBSERVATION, 0, encode(observation))]
         for link, neighbour in enumerate(observation.neighbours):
             frames = self.receivers[link].take(observation.tick, neighbour)
             sent = (encode_link(frame, compact=self.config.compact_frames) for frame in frames)
             records += [MailboxRecord(RecordKind.LINK_FRAME, link, payload) for payload in sent]
-        counts = [self.rejected, *(receiver.rejected for receiver in self.receivers)]
-        totals = [sum(count.get(reason, 0) for count in counts) for reason in Reason]
+        totals = [self.inbox.rejections(reason) for reason in Reason]
         return [*records, MailboxRecord(RecordKind.REJECTED, 0, REJECTED.pack(*totals))]
 
     def _actuation(self, tick: int, reply: list[MailboxRecord]) -> Actuation:
@@ -151,5 +145,4 @@ class EmulatedBoard(Board):
     def _take_over(self, tick: int, summary: str) -> Actuation:
         self.state = State.SAFE  # A chip can fail in any state, unlike a controller.
         self._fail(tick, FaultError(FaultCode.CONTROLLER_RAISED, summary=summary, trace=summary))
-        self.state_ticks[self.state] += 1
-        return self._encode_output(tick, 0.0, 0.0)
+        return self._send(tick, 0.0, 0.0, ())

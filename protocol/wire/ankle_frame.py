@@ -9,11 +9,10 @@ An ankle can also ask the boards of its leg to pause. That request is in the upw
 
 from typing import NamedTuple
 
-from protocol.wire.link_frame import BODY_VALUES, LinkFrame
+from protocol.wire.link_frame import LinkFrame
 
 PAUSE_REQUEST = 1.0
 """The value of `mass_kg` in an upward frame that requests a pause."""
-_UNUSED = (0.0,) * (BODY_VALUES.stop - BODY_VALUES.start - 2)
 
 
 class AnkleReport(NamedTuple):
@@ -26,9 +25,9 @@ class AnkleReport(NamedTuple):
     """Whether the sender's torque rests on measurements of all boards of its leg."""
 
     @property
-    def body_values(self) -> tuple[float, ...]:
-        """The fields of the link frame from `lower_link_rad` to `moment_nm`."""
-        return self.torque_nm, float(self.healthy), *_UNUSED
+    def lower_segment(self) -> tuple[float, float]:
+        """The link frame's `lower_link_rad` and `lower_link_rad_s`. Its other body values are 0."""
+        return self.torque_nm, float(self.healthy)
 
 
 def ankle_report(frame: LinkFrame) -> AnkleReport:

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any, NamedTuple, TypeVar
 
-from module_agent.assembly import SandboxedParts
+from module_agent.assembly import LoadedServo, SandboxedParts
 from module_agent.firmware.config import BoardConfig, Source
 from module_agent.firmware.controller import Controller, ElectionRule, Round, ServoInput, Vote
 from protocol.process.stop_signals import signals_deferred
@@ -29,9 +29,10 @@ class WatchedParts(SandboxedParts):
         """Load the custom controller."""
         return _Watched(self, config.index, super().servo(source, config, incarnation))
 
-    def compiled_servo(self, config: BoardConfig, run_id: int, incarnation: int) -> Controller:
+    def compiled_servo(self, config: BoardConfig, run_id: int, incarnation: int) -> LoadedServo:
         """Start the control law in C."""
-        return _Watched(self, config.index, super().compiled_servo(config, run_id, incarnation))
+        servo = super().compiled_servo(config, run_id, incarnation)
+        return servo._replace(controller=_Watched(self, config.index, servo.controller))
 
     def rule(self, source: Source, config: BoardConfig, incarnation: int) -> ElectionRule:
         """Load the custom election rule."""
@@ -63,9 +64,6 @@ class _Watched(NamedTuple):
     parts: WatchedParts
     board: int
     sandboxed: Any
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self.sandboxed, name)
 
     def torque_nm(self, seen: ServoInput) -> float:
         torque_nm: float = self.parts.call(self.board, self.sandboxed.torque_nm, seen)

@@ -23,13 +23,13 @@ from decmesh.recording.chunk import NO_FRAME, RecordChunk, decoded_answers
 from decmesh.tabular.columns import ColumnBuffer, Integers
 from decmesh.upgrade.origin import Origin
 from module_agent.firmware.election.quorum import encode_votes
-from module_agent.firmware.links.frame_writer import EMPTY_BODY_FIELDS
+from module_agent.firmware.links.frame_writer import BLANK_FRAME
 from protocol.robot.network import Link
 from protocol.robot.quorum import vote_round
 from protocol.robot.scenario import Scenario
 from protocol.wire.compact import link_frame_bytes
 from protocol.wire.copies import copies_bytes
-from protocol.wire.frames import FRAME_BYTES_MAX, NO_TICK, LinkFrame, TorqueFrame, encode
+from protocol.wire.frames import FRAME_BYTES_MAX, NO_TICK, TorqueFrame, encode
 
 EPOCH, ROUND = map(TorqueFrame._fields.index, ("epoch", "round"))
 INTEGER_LIMITS = (1 << 7, 1 << 8, 1 << 16, 1 << 32)
@@ -268,9 +268,18 @@ def _link_frame(
 ) -> bytes:
     """Return a link frame of the size that was sent with a torque frame. `copies` is in bytes."""
     tick = frame.tick
-    head = frame.run_id, frame.incarnation, tick, tick - 1
-    vote = frame.epoch, frame.round, 0.0, frame.candidate
-    body = NO_TICK if spare else tick, 0, *EMPTY_BODY_FIELDS
-    relayed = (NO_TICK, b"") if copies is None else (tick - 1, bytes(copies))
-    reading = tick if roll else NO_TICK, 0.0, 0.0
-    return encode(LinkFrame._make((*head, *vote, *body, payload, 0, *relayed, *reading)))
+    sent = BLANK_FRAME._replace(
+        run_id=frame.run_id,
+        incarnation=frame.incarnation,
+        tick=tick,
+        heard_tick=tick - 1,
+        epoch=frame.epoch,
+        round=frame.round,
+        candidate=frame.candidate,
+        sample_tick=NO_TICK if spare else tick,
+        payload=payload,
+        body_heard_tick=NO_TICK if copies is None else tick - 1,
+        copies=bytes(copies or 0),
+        roll_tick=tick if roll else NO_TICK,
+    )
+    return encode(sent)

@@ -88,14 +88,18 @@ class Compensation:
         spec, body = self._spec, servo_input.body
         rad, rad_s = ZERO_ESTIMATE
         if spec.gravity_gain > 0.0:
-            gravity = self._gravity.update(*body.sway)
+            sway = body.sway
+            gravity = self._gravity.update(sway.rad, sway.rad_s)
             rad += spec.gravity_gain * gravity.rad
             rad_s += spec.gravity_gain * gravity.rad_s
         if spec.tilt_gain > 0.0:
             # A substituted angle is derived from this estimate, so it must not update it.
             reckoned = servo_input.state in (State.RECKONING, State.RECONSTRUCTING)
-            rates_rad_s = body.link.rad_s, body.joint.rad_s
-            tilt = self.tilt.hold() if reckoned else self.tilt.update(*rates_rad_s)
+            tilt = (
+                self.tilt.hold()
+                if reckoned
+                else self.tilt.update(body.link.rad_s, body.joint.rad_s)
+            )
             rad += spec.tilt_gain * tilt.rad
             rad_s += spec.tilt_gain * tilt.rad_s
         sensed_nm = servo_input.observation.readings.joint_torque_nm
@@ -127,7 +131,8 @@ class Compensation:
             self.contact.hold()
         else:
             self.contact.update(
-                dynamics.moment_nm, torque_nm + self._passive.torque_nm(*body.joint)
+                dynamics.moment_nm,
+                torque_nm + self._passive.torque_nm(body.joint.rad, body.joint.rad_s),
             )
         translation = self.translation.lean(body.supported.sway_rad())
         contact = self.contact.lean(load_stiffness_nm_rad(body.supported, self._arithmetic))

@@ -66,9 +66,9 @@ class TiltEstimate:
         self._tick_s = tick_s
         self.now = ZERO_ESTIMATE
 
-    def update(self, link_rad_s: float, joint_rad_s: float) -> Estimate:
+    def update(self, segment_rad_s: float, joint_rad_s: float) -> Estimate:
         """Integrate one tick's rates and return the new estimate."""
-        tilt_rad_s = self._band.apply(link_rad_s - joint_rad_s)
+        tilt_rad_s = self._band.apply(segment_rad_s - joint_rad_s)
         self.now = Estimate(self.now.rad + tilt_rad_s * self._tick_s, tilt_rad_s)
         return self.now
 

@@ -1,12 +1,13 @@
-"""The servo and the gravity compensation of one DEC module (the paper's equation for tau).
+"""The servo and the gravity compensation of one DEC module (the paper's equation 8).
 
     tau = -[ G_g alpha_CoM + G_servo (K_p eps + K_d d(alpha)/dt + K_i integral(eps)) ]
 
-All inputs are one lumped delay old, because the board passes delayed samples. G_g is the gravity
-weight times the load stiffness, which is m g h of the supported mass. The load stiffness is either
-configured or computed from the data of the boards above. In the second case K_p can scale with it
-too (the paper's plug and play). The error eps is relative to the reference while the board is
-enabled, and relative to the held value while it is disabled.
+The paper writes this sum without the minus sign and the integral. Its delay is in `DelayLine`, so
+all inputs are one lumped delay old.
+
+G_g is the gravity weight times the load stiffness, which is m g h of the supported mass. The load
+stiffness is either configured or computed from the data of the boards above. In the second case K_p
+can scale with it too (the paper's plug and play). The error eps is that of equation 9 (`error`).
 """
 
 from module_agent.firmware.config import BoardConfig
@@ -47,37 +48,36 @@ class Servo:
         self._configured_nm_rad = gains.kp_nm_rad if load_nm_rad is None else load_nm_rad
 
     def torque_nm(self, seen: ServoInput) -> float:
-        """Advance the integral by one tick and return the joint torque.
-
-        Anti-windup is by conditional integration: the integral is frozen while the torque is
-        saturated and the error would saturate it further.
-        """
-        error_rad = seen.error_rad
-        gains = self.gains
-        integrand_rad = error_rad
+        """Advance the integral by one tick and return the joint torque, within its limits."""
+        integrand_rad = seen.error_rad
         if self._leak_rad:
             integrand_rad -= leak_rad(self.integral_rad_s, self._leak_rad)
-        integral = self.integral_rad_s + integrand_rad * self.tick_s
-        servo = (
-            gains.kp_nm_rad * error_rad
-            + gains.kd_nm_s_rad * seen.rate_rad_s
-            + gains.ki_nm_rad_s * integral
-        )
-        carried = seen.body.supported
-        load_nm_rad = self._load_nm_rad(carried)
-        if self._scales_gains:
-            servo *= load_nm_rad
-        gravity_nm_rad = gains.gravity_weight * load_nm_rad
-        torque = -(gravity_nm_rad * carried.sway_rad() + gains.g_servo * servo)
-        if torque > self.high_nm:
-            winds_up, torque = error_rad < 0.0, self.high_nm
-        elif torque < self.low_nm:
-            winds_up, torque = error_rad > 0.0, self.low_nm
+        integral_rad_s = self.integral_rad_s + integrand_rad * self.tick_s
+        torque_nm = self.control_law_nm(seen, integral_rad_s)
+        # Anti-windup: the integral is frozen while the error would saturate the torque further.
+        if torque_nm > self.high_nm:
+            winds_up, torque_nm = seen.error_rad < 0.0, self.high_nm
+        elif torque_nm < self.low_nm:
+            winds_up, torque_nm = seen.error_rad > 0.0, self.low_nm
         else:
             winds_up = False
         if not winds_up:
-            self.integral_rad_s = integral
-        return torque
+            self.integral_rad_s = integral_rad_s
+        return torque_nm
+
+    def control_law_nm(self, seen: ServoInput, integral_rad_s: float) -> float:
+        """Return the torque of equation 8."""
+        gains, supported = self.gains, seen.body.supported
+        load_nm_rad = self._load_nm_rad(supported)
+        gravity_nm = gains.gravity_weight * load_nm_rad * supported.sway_rad()
+        servo_nm = (
+            gains.kp_nm_rad * seen.error_rad
+            + gains.kd_nm_s_rad * seen.rate_rad_s
+            + gains.ki_nm_rad_s * integral_rad_s
+        )
+        if self._scales_gains:
+            servo_nm *= load_nm_rad
+        return -(gravity_nm + gains.g_servo * servo_nm)
 
     def infer_integral(self, seen: ServoInput, torque_nm: float) -> None:
         """Set the integral with which this servo would give another controller's torque.

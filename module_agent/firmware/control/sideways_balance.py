@@ -9,10 +9,16 @@
    boards, and its stability depends on a short delay.
 """
 
+from collections.abc import Sequence
+
 from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.controller import Controller, ServoInput
+from module_agent.firmware.election.epochs import ReceivedGossip
+from module_agent.firmware.links.frame_writer import TickOutput
+from module_agent.firmware.links.inbox import Arrival
 from module_agent.firmware.sensing.body_view import GAP_TICKS_MAX
 from module_agent.firmware.sensing.plausibility import FINE, AngleChecker
-from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS, imu_spec
+from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS, Sensing, imu_spec
 from protocol.wire.frames import Observation
 from protocol.wire.link_frame import NO_ROLL, LinkFrame, Roll
 
@@ -51,10 +57,21 @@ class SidewaysBalance:
         elif not good:
             self._checker.restart()
 
+    def consume(self, tick: int, _round: int, arrivals: Sequence[Arrival]) -> None:
+        """Read the rolls in the frames of one tick."""
+        for link, frame in arrivals:
+            self.receive(tick, link, frame)
+
     def receive(self, tick: int, link: int, frame: LinkFrame) -> None:
         """Keep the roll of a frame if it is newer than the known one, and recent."""
         if frame.roll_tick > self._roll.tick and tick - GAP_TICKS_MAX <= frame.roll_tick < tick:
             self._roll, self._source = Roll(frame.roll_tick, frame.roll_rad, frame.roll_rad_s), link
+
+    def filter(
+        self, _tick: int, output: TickOutput, _votes: Sequence[ReceivedGossip]
+    ) -> TickOutput:
+        """Add the rolls to the board's output."""
+        return output._replace(rolls=self.sent_rolls())
 
     def sent_rolls(self) -> tuple[Roll, ...]:
         """Return the roll for each neighbour. To save bus time, no compact frame echoes it."""
@@ -71,3 +88,25 @@ class SidewaysBalance:
         shift_nm = min(max(shift_nm, -gains.limit_nm), gains.limit_nm)
         torque_nm = servo_nm - shift_nm * self._config.math.sin(0.5 * joint_rad)
         return min(max(torque_nm, -limit_nm), limit_nm)
+
+
+class RollSensor:
+    """The roll axis of the IMU. It must run after the check of the pitch."""
+
+    def __init__(self, balance: SidewaysBalance, sensing: Sensing) -> None:
+        self._balance, self._sensing = balance, sensing
+
+    def sense(self, tick: int, observation: Observation) -> None:
+        """Start the tick of the sideways balance."""
+        self._balance.advance(tick, observation, pitch_plausible=self._sensing.imu_plausible)
+
+
+class SidewaysServo:
+    """A controller with the sideways term added to its torque."""
+
+    def __init__(self, inner: Controller, balance: SidewaysBalance) -> None:
+        self._inner, self._balance = inner, balance
+
+    def torque_nm(self, seen: ServoInput) -> float:
+        """Return the sum, within the motor's limit."""
+        return self._balance.torque_nm(self._inner.torque_nm(seen), seen.body.joint.rad)

@@ -19,12 +19,13 @@ from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.controller import Candidate
 from module_agent.firmware.election.epochs import Election, Gossip, ReceivedGossip
 from module_agent.firmware.election.max_consensus import MaxConsensus
-from module_agent.firmware.links.frame_writer import EMPTY_BODY_FIELDS
+from module_agent.firmware.links.frame_writer import BLANK_FRAME
+from module_agent.firmware.links.inbox import gossip_in
 from module_agent.firmware.links.link_model import LinkModel
 from module_agent.firmware.links.link_receiver import LinkReceiver
 from protocol.robot.events import PERFECT
 from protocol.robot.random_hash import draw
-from protocol.wire.frames import NO_TICK, LinkFrame, Neighbour, encode
+from protocol.wire.frames import Neighbour, encode
 
 RIG = "electors"
 INCARNATION = 1
@@ -154,8 +155,14 @@ class Elector:
         """Return the epoch's result after its last watched round, and None in other ticks."""
         if self.next_tick % self.config.period_ticks != 0 or self.next_tick == 0:
             return None
-        epoch, _, best = self.election.gossip[:3]
-        return Ballot(epoch, self.urgency, best, self.learned_round, self._elected)
+        gossip = self.election.gossip
+        return Ballot(
+            epoch=gossip.epoch,
+            urgency=self.urgency,
+            best=gossip.best,
+            learned_round=self.learned_round,
+            elected=self._elected,
+        )
 
     def _consume_frames(self, tick: int) -> list[ReceivedGossip]:
         if tick == 0:
@@ -163,9 +170,7 @@ class Elector:
         neighbour = _roster_entry(tick - 1)
         self._apply_schedule()
         return [
-            ReceivedGossip(
-                link, Gossip(frame.epoch, frame.round, Candidate(frame.urgency, frame.candidate))
-            )
+            ReceivedGossip(link=link, gossip=gossip_in(frame))
             for link, receiver in enumerate(self.receivers)
             for frame in receiver.take(tick, neighbour)
         ]
@@ -180,24 +185,17 @@ class Elector:
             )
 
     def _encode_frames(self, tick: int, gossip: Gossip) -> tuple[bytes, ...]:
-        epoch, round_, (best_urgency, candidate) = gossip[:3]
+        frame = BLANK_FRAME._replace(
+            run_id=self.run_id,
+            incarnation=INCARNATION,
+            tick=tick,
+            epoch=gossip.epoch,
+            round=gossip.round,
+            urgency=gossip.best.urgency,
+            candidate=gossip.best.board,
+        )
         return tuple(
-            encode(
-                LinkFrame(
-                    self.run_id,
-                    INCARNATION,
-                    tick,
-                    receiver.newest_tick,
-                    epoch,
-                    round_,
-                    best_urgency,
-                    candidate,
-                    NO_TICK,
-                    0,
-                    *EMPTY_BODY_FIELDS,
-                )
-            )
-            for receiver in self.receivers
+            encode(frame._replace(heard_tick=receiver.newest_tick)) for receiver in self.receivers
         )
 
 

@@ -12,7 +12,7 @@ rounds.
    0, because its urgency could no longer reach the others. If it joins later still, it misses the
    epoch and keeps its y.
 3. An epoch is complete for a board if, in every round, it received a frame of this epoch from every
-   neighbour on the roster. A silent frame counts. Otherwise the board either latches its own result
+   present neighbour. A silent frame counts. Otherwise the board either latches its own result
    (`each-side`) or keeps its y (`keep-last`) (S12).
 
 An `ElectionRule` chooses the messages and the winner. In a wireless election it receives only the
@@ -79,7 +79,7 @@ class Election:
         self.rule = rule
         self.enabled = True
         self.incomplete_epochs = 0
-        self.gossip = Gossip(NO_EPOCH, config.rounds, Candidate(0.0, board))
+        self.gossip = Gossip(epoch=NO_EPOCH, round=config.rounds, best=Candidate(0.0, board))
         """The latest vote, as reported to the plant."""
         self.sent = self.gossip
         """The part of that vote that is sent to the neighbours."""
@@ -107,7 +107,7 @@ class Election:
     ) -> None:
         """Buffer received gossip. In a round's first tick, run it and latch y if it is the last.
 
-        `present_links` are the links whose neighbour is on the plant's roster.
+        `present_links` are the links whose neighbour the board takes for present.
         """
         self.marks = NO_MARKS
         self._received += received
@@ -120,6 +120,10 @@ class Election:
         self.marks = self._catch_up(previous, round_, epoch_start, urgency, present_links)
         self._last_round = round_
         self._received = []
+
+    def disable(self) -> None:
+        """Clear y until the board wins an election."""
+        self.enabled = False
 
     def relay(self, config: HasIndex) -> None:
         """Stop competing, but keep forwarding votes so that the network stays connected."""
@@ -180,8 +184,17 @@ class Election:
         else:
             return
         last = number == self.config.rounds
-        fields = round_, epoch, number, last, urgency, [item.gossip.best for item in not_silent]
-        rule_input = Round(*fields, self._complete, self.enabled, None, self._messages(not_silent))
+        rule_input = Round(
+            tick=round_,
+            epoch=epoch,
+            number=number,
+            last=last,
+            urgency=urgency,
+            heard=[item.gossip.best for item in not_silent],
+            complete=self._complete,
+            enabled=self.enabled,
+            messages=self._messages(not_silent),
+        )
         if self.antenna is not None:
             rule_input = _superposed(self.antenna, rule_input, received)
         vote = self.rule.vote(rule_input)
@@ -194,7 +207,11 @@ class Election:
         """Return one message per link and round; realtime and faulty links repeat frames."""
         distinct = {(gossip.round, link): gossip for link, gossip in received}
         return [
-            Message(self._neighbours[link] if self._neighbours else link, vote.best, vote.payload)
+            Message(
+                sender=self._neighbours[link] if self._neighbours else link,
+                best=vote.best,
+                payload=vote.payload,
+            )
             for (_round, link), vote in sorted(distinct.items())
         ]
 
@@ -202,9 +219,15 @@ class Election:
         # On the wireless channel, silence is a level of zero and needs no flag.
         silent = not vote.speaks and self.antenna is None
         best, payload = (vote.best, vote.payload) if vote.speaks else (SILENCE, ())
-        self.sent = Gossip(epoch, number, best, payload, silent)
+        self.sent = Gossip(epoch=epoch, round=number, best=best, payload=payload, silent=silent)
         self.gossip = Gossip(
-            epoch, number, vote.best, payload, silent, vote.estimate, vote.tolerance
+            epoch=epoch,
+            round=number,
+            best=vote.best,
+            payload=payload,
+            silent=silent,
+            estimate=vote.estimate,
+            tolerance=vote.tolerance,
         )
 
     def _latch(self, *, enabled: bool) -> None:
@@ -213,6 +236,32 @@ class Election:
             if self.config.keeps_last:
                 return
         self.enabled = enabled
+
+
+class NoElection:
+    """The original DEC in the place of an `Election`: no round is ever due, and y is always 1."""
+
+    enabled = True
+    incomplete_epochs = 0
+    marks = NO_MARKS
+
+    def __init__(self, board: int) -> None:
+        self.gossip = self.sent = Gossip(epoch=NO_EPOCH, round=0, best=Candidate(0.0, board))
+
+    def due(self, _round: int) -> bool:
+        """Return False."""
+        return False
+
+    def tick(
+        self, _round: int, _urgency: float, _votes: Sequence[ReceivedGossip], _links: Sequence[int]
+    ) -> None:
+        """Do nothing."""
+
+    def disable(self) -> None:
+        """Keep y, because no election could set it again."""
+
+    def relay(self, _config: HasIndex) -> None:
+        """Do nothing, because there are no votes to forward."""
 
 
 def _superposed(antenna: Antenna, rule_input: Round, received: Sequence[ReceivedGossip]) -> Round:

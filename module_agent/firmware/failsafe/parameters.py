@@ -111,18 +111,18 @@ def _loads(scenario: Scenario, boards: list[BoardSettings], index: int) -> dict[
     """Return the load of each joint above `index`, by the articulated-body recursion."""
     loads: dict[int, _Load] = {}
     for joint in sorted(scenario.structure.carried(index)[1:], reverse=True):
-        link = boards[joint].link
+        segment = boards[joint].link
         above = _sum([loads[child] for child in scenario.structure.children[joint]])
-        own_kg_m = link.mass_kg * link.com_m
-        coupling_kg_m = own_kg_m + above.apparent_kg * link.length_m + above.coupling_kg_m
-        segment_kg_m2 = _segment_inertia_kg_m2(link, above)
-        driven_kg_m2 = segment_kg_m2 + link.armature_kg_m2
+        own_kg_m = segment.mass_kg * segment.com_m
+        coupling_kg_m = own_kg_m + above.apparent_kg * segment.length_m + above.coupling_kg_m
+        segment_kg_m2 = _segment_inertia_kg_m2(segment, above)
+        driven_kg_m2 = segment_kg_m2 + segment.armature_kg_m2
         yielding_kg = coupling_kg_m * coupling_kg_m / driven_kg_m2
-        rotor_share = link.armature_kg_m2 / driven_kg_m2
+        rotor_share = segment.armature_kg_m2 / driven_kg_m2
         loads[joint] = _Load(
-            link.mass_kg + above.mass_kg,
-            own_kg_m + above.mass_kg * link.length_m + above.moment_kg_m,
-            link.mass_kg + above.apparent_kg - yielding_kg,
+            segment.mass_kg + above.mass_kg,
+            own_kg_m + above.mass_kg * segment.length_m + above.moment_kg_m,
+            segment.mass_kg + above.apparent_kg - yielding_kg,
             rotor_share * coupling_kg_m,
             rotor_share * segment_kg_m2,
         )
@@ -135,18 +135,20 @@ def _sum(loads: list[_Load]) -> _Load:
     )
 
 
-def _segment_inertia_kg_m2(link: Segment, above: _Load) -> float:
+def _segment_inertia_kg_m2(segment: Segment, above: _Load) -> float:
     """Return the inertia that resists a sudden torque on a segment if the joints above are free."""
-    own_kg_m2 = link.inertia_kg_m2 + link.mass_kg * link.com_m * link.com_m
-    rotors_kg_m2 = 2.0 * above.coupling_kg_m * link.length_m + above.turning_kg_m2
-    return own_kg_m2 + above.apparent_kg * link.length_m * link.length_m + rotors_kg_m2
+    own_kg_m2 = segment.inertia_kg_m2 + segment.mass_kg * segment.com_m * segment.com_m
+    rotors_kg_m2 = 2.0 * above.coupling_kg_m * segment.length_m + above.turning_kg_m2
+    return own_kg_m2 + above.apparent_kg * segment.length_m * segment.length_m + rotors_kg_m2
 
 
-def _guard_gain(link: Segment, above: _Load, delay_s: float) -> float:
-    moment_kg_m = link.mass_kg * link.com_m + above.mass_kg * link.length_m + above.moment_kg_m
+def _guard_gain(segment: Segment, above: _Load, delay_s: float) -> float:
+    moment_kg_m = (
+        segment.mass_kg * segment.com_m + above.mass_kg * segment.length_m + above.moment_kg_m
+    )
     if moment_kg_m <= 0.0:
         return 0.0
-    delay = delay_s * sqrt(GRAVITY_M_S2 * (link.mass_kg + above.mass_kg) / moment_kg_m)
+    delay = delay_s * sqrt(GRAVITY_M_S2 * (segment.mass_kg + above.mass_kg) / moment_kg_m)
     return min(max((GUARD_DELAY_MAX - delay) / (GUARD_DELAY_MAX - GUARD_DELAY_FULL), 0.0), 1.0)
 
 

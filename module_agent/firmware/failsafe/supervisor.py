@@ -3,6 +3,8 @@
     body, state = supervisor.assess(tick, body, state)      before the election
     torque_nm = supervisor.torque_nm(controller, seen)      instead of the controller's own
 
+`supervised_parts` connects it to the board.
+
 The controller itself stays the same in every state, so a custom one is supervised too. A controller
 in C gets the scenario's gains as inputs, so a built-in servo serves as its model: an isolated board
 takes the sag and the damping from it.
@@ -71,6 +73,10 @@ class Supervisor:
         self._alert = False
         self._enabled = False
         """The y of the previous torque."""
+        self.resumes = config.failsafe.revised
+        """Whether y and the held value apply again after an isolation (S28)."""
+        self.isolated = False
+        """Whether the board drives its joint without contact to the ground (S28)."""
         self.paused = False
         """Whether the board holds its posture because the ankle asks for that (S35)."""
         self.holds_posture = False
@@ -112,6 +118,7 @@ class Supervisor:
         if self._observer is not None and self._view.newest_complete_tick != self._complete_tick:
             self._observer.end_prediction()
         isolated = not self._config.grounded and self._ground.lost
+        self.isolated = isolated and body is not None
         self.paused = self._view.requests_pause = self.paused and not isolated
         holds = isolated or self.paused
         self._transfer_due = self._recovers(body, sample_state, holds=holds) and tick > 0
@@ -166,16 +173,7 @@ class Supervisor:
         """Return the controller's torque, without a step and within the limits of the sole."""
         guard_nm = self._guard_nm(seen)
         low_nm, high_nm = self._range_nm(seen)
-        if self._servo is not None:
-            self._servo.low_nm, self._servo.high_nm = low_nm, high_nm
-        if self._sample_state is State.RECKONING and self._config.controls is Controls.BODY_SWAY:
-            seen = self._with_fallback_gains(seen)
-        elif self.holds_posture and self._config.controls is Controls.LINK_ORIENTATION:
-            seen = self._with_isolated_damping(seen)
-        torque_nm = self._own_nm(controller, seen)
-        if getattr(controller, "gives_final_torque", False):  # Recorded torques, in a replay.
-            self._torque_nm = torque_nm
-            return torque_nm
+        torque_nm = self._own_nm(controller, self._adapted(seen), low_nm, high_nm)
         if guard_nm:
             torque_nm += guard_nm
         previous_nm = min(max(self._torque_nm, low_nm), high_nm)
@@ -191,12 +189,30 @@ class Supervisor:
         self._torque_nm = min(max(torque_nm, low_nm), high_nm)
         return self._torque_nm
 
-    def _own_nm(self, controller: Controller, seen: ServoInput) -> float:
+    def unchanged_nm(self, controller: Controller, seen: ServoInput) -> float:
+        """Return the torque of a `FinalTorque` controller, and keep the models in step with it."""
+        self._guard_nm(seen)  # It can alert the board.
+        low_nm, high_nm = self._range_nm(seen)
+        self._torque_nm = self._own_nm(controller, self._adapted(seen), low_nm, high_nm)
+        return self._torque_nm
+
+    def _adapted(self, seen: ServoInput) -> ServoInput:
+        """Return the controller's input, scaled to the gains of the present state."""
+        if self._sample_state is State.RECKONING and self._config.controls is Controls.BODY_SWAY:
+            return self._with_fallback_gains(seen)
+        if self.holds_posture and self._config.controls is Controls.LINK_ORIENTATION:
+            return self._with_isolated_damping(seen)
+        return seen
+
+    def _own_nm(
+        self, controller: Controller, seen: ServoInput, low_nm: float, high_nm: float
+    ) -> float:
         """Run the controller. The built-in integrator is frozen while the other leg may resist."""
         follows = self.ankle_link is not None and self.ankle_link.share != 0.0
         waits = self.holds_posture and self._config.leg is not None
         if self._servo is None:
             return controller.torque_nm(seen)
+        self._servo.low_nm, self._servo.high_nm = low_nm, high_nm
         integral_rad_s = self._servo.integral_rad_s
         torque_nm = controller.torque_nm(seen)
         if follows or waits:
@@ -234,7 +250,9 @@ class Supervisor:
         observer = self._observer or SwayObserver(
             body.supported, self._config.tick_s, self._failsafe.armature_kg_m2
         )
-        torque_nm = self._torque_nm + self._config.passive.torque_nm(*body.joint)
+        torque_nm = self._torque_nm + self._config.passive.torque_nm(
+            body.joint.rad, body.joint.rad_s
+        )
         observer.update(body.supported, torque_nm, reckoned=state is State.RECKONING)
         self._observer = observer
         if state is not State.RECKONING:
@@ -290,7 +308,7 @@ class Supervisor:
         if sole is None:
             return -limit_nm, limit_nm
         plate_n = seen.observation.readings.foot_force_n if self._config.has_force_plate else None
-        passive_nm = self._config.passive.torque_nm(*seen.body.joint)
+        passive_nm = self._config.passive.torque_nm(seen.body.joint.rad, seen.body.joint.rad_s)
         degraded = self._substituted_ticks >= (
             SUBSTITUTED_TICKS_MIN if self._failsafe.revised else 1
         )

@@ -141,37 +141,37 @@ class ReconstructingView(BodyView):
         return super()._orientation(tick, otherwise)
 
     def _complete_sample(
-        self, tick: int, link: AngleAndRate, above: CarriedMass, forces: JointDynamics | None
+        self, tick: int, orientation: AngleAndRate, above: CarriedMass, forces: JointDynamics | None
     ) -> None:
         if self._lacks(tick, Suspect.JOINT) or (self._lacks(tick, Suspect.IMU) and self._top):
             if tick in self._complete:
                 return  # A duplicate.
-            self._pending[tick] = link, above
+            self._pending[tick] = orientation, above
             if 0 <= self._newest_lower_tick - tick <= self._reach_ticks:
                 self._reconstruct(tick)
         else:
-            self._store_sample(tick, link, above, forces)
+            self._store_sample(tick, orientation, above, forces)
             if self._revised:
-                self._average_offset(tick, link)
+                self._average_offset(tick, orientation)
 
-    def _average_offset(self, tick: int, link: AngleAndRate) -> None:
+    def _average_offset(self, tick: int, orientation: AngleAndRate) -> None:
         if tick in self._suspect or abs(tick - self._newest_lower_tick) > GAP_TICKS_MAX:
             return
-        offset_rad = link.rad - self._lower_at(tick).rad - self._joint[tick].rad
+        offset_rad = orientation.rad - self._lower_at(tick).rad - self._joint[tick].rad
         self._offset_samples = min(self._offset_samples + 1, OFFSET_SAMPLES)
         self._offset_rad += (offset_rad - self._offset_rad) / self._offset_samples
 
     def _store_sample(
-        self, tick: int, link: AngleAndRate, above: CarriedMass, forces: JointDynamics | None
+        self, tick: int, orientation: AngleAndRate, above: CarriedMass, forces: JointDynamics | None
     ) -> None:
-        super()._complete_sample(tick, link, above, forces)
+        super()._complete_sample(tick, orientation, above, forces)
         # A new module can complete a sample that still waits for the board below.
         if self._revised:
             self._pending.pop(tick, None)
         elif tick in self._pending:  # Version 1 goes on to count this segment twice.
-            self._pending[tick] = link, self._complete[tick].supported
+            self._pending[tick] = orientation, self._complete[tick].supported
         if tick == self._newest_complete_tick:
-            self._shape_rad = link.rad
+            self._shape_rad = orientation.rad
 
     def _store_lower(self, tick: int, lower: AngleAndRate) -> None:
         super()._store_lower(tick, lower)
@@ -192,15 +192,15 @@ class ReconstructingView(BodyView):
         return self._lower.get(tick) or self._advanced(self._last_lower, lead_ticks)
 
     def _reconstruct(self, tick: int) -> None:
-        link, above = self._pending.pop(tick)
+        orientation, above = self._pending.pop(tick)
         lower = self._lower_at(tick)
         if self._lacks(tick, Suspect.JOINT):
-            joint_rad = link.rad - lower.rad - self._offset_rad
-            self._joint[tick] = AngleAndRate(joint_rad, link.rad_s - lower.rad_s)
+            joint_rad = orientation.rad - lower.rad - self._offset_rad
+            self._joint[tick] = AngleAndRate(joint_rad, orientation.rad_s - lower.rad_s)
             self._pass_upwards(tick, lower)
         else:
-            link = self._by_encoders(lower, self._joint[tick])
-        self._store_sample(tick, link, above, None)
+            orientation = self._by_encoders(lower, self._joint[tick])
+        self._store_sample(tick, orientation, above, None)
 
     def _pass_upwards(self, tick: int, lower: AngleAndRate) -> None:
         if tick >= self._upward[0]:
@@ -215,10 +215,10 @@ class ReconstructingView(BodyView):
         locked = self._load_braked and self._stalled_frames == STALLED_FRAMES
         return not (self.bottom or locked or self._top)
 
-    def _carrier(self, link: AngleAndRate) -> AngleAndRate:
+    def _carrier(self, orientation: AngleAndRate) -> AngleAndRate:
         if not self._load_is_hinged:
-            return link
-        return AngleAndRate(link.rad if self._load_follows else self._shape_rad, 0.0)
+            return orientation
+        return AngleAndRate(orientation.rad if self._load_follows else self._shape_rad, 0.0)
 
     def _dead_reckoned(self, tick: int) -> BodySample:
         sample = super()._dead_reckoned(tick)

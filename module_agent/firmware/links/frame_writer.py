@@ -7,16 +7,16 @@
 """
 
 from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import NamedTuple, Protocol
 
 from module_agent.firmware.config import BoardConfig
-from module_agent.firmware.election.epochs import Gossip
+from module_agent.firmware.election.epochs import SILENCE, Gossip, ReceivedGossip
 from module_agent.firmware.links.link_receiver import LinkEnd
 from module_agent.firmware.links.relay import Relay
 from module_agent.firmware.realtime.translator import SlotTranslator
 from module_agent.firmware.sensing.body_view import BodySample, BodyView
-from module_agent.firmware.sensing.dynamics import UNLOADED
-from module_agent.firmware.sensing.kinematics import NO_MASS
+from module_agent.firmware.sensing.dynamics import UNLOADED, JointDynamics
+from module_agent.firmware.sensing.kinematics import NO_MASS, CarriedMass
 from protocol.robot.states import State
 from protocol.wire.ankle_frame import PAUSE_REQUEST
 from protocol.wire.frames import (
@@ -24,6 +24,7 @@ from protocol.wire.frames import (
     FAULT_PARTS_MAX,
     FAULT_TEXT_BYTES_MAX,
     NO_EPOCH,
+    NO_ESTIMATE,
     NO_TICK,
     Fault,
     LinkFrame,
@@ -34,16 +35,26 @@ from protocol.wire.frames import (
 )
 from protocol.wire.link_frame import NO_ROLL, Roll
 
-EMPTY_BODY_FIELDS = (0.0, 0.0, *NO_MASS, *UNLOADED)
-NO_VOTE = (NO_EPOCH, 0, 0.0, 0)
+BLANK_FRAME = LinkFrame._make(
+    LinkFrame._field_defaults.get(name, 0.0) for name in LinkFrame._fields
+)._replace(epoch=NO_EPOCH, round=0, candidate=0, sample_tick=NO_TICK, felt=0)
+"""A template without a vote and body data. The first four fields have yet to be set."""
+NO_VOTE = Gossip(epoch=NO_EPOCH, round=0, best=SILENCE)
 NO_LINK = -1
+PAUSE = NO_MASS._replace(mass_kg=PAUSE_REQUEST)
 
 
-BodyData = tuple[int, int, tuple[float, ...]]
-"""Body data from one side of a board, for the neighbour on the other side.
+class BodyData(NamedTuple):
+    """Body data from one side of a board, for the neighbour on the other side."""
 
-It holds the sample's tick (`NO_TICK` if there is none) and the `LinkFrame` fields that follow it.
-"""
+    sample_tick: int
+    lower: tuple[float, float]
+    """The orientation of the segment below the shared joint, and its rate."""
+    supported: CarriedMass = NO_MASS
+    dynamics: JointDynamics | None = None
+
+
+NO_BODY_DATA = BodyData(sample_tick=NO_TICK, lower=(0.0, 0.0))
 
 
 class TickOutput(NamedTuple):
@@ -64,6 +75,16 @@ class TickOutput(NamedTuple):
     """For each neighbour, the trunk's roll; empty without sideways balance."""
 
 
+class OutputFilter(Protocol):
+    """A part that changes a board's output before it is encoded."""
+
+    def filter(
+        self, tick: int, output: TickOutput, votes: Sequence[ReceivedGossip], /
+    ) -> TickOutput:
+        """Return the output to send. `votes` are those that the board consumed in this tick."""
+        ...
+
+
 class FrameWriter:
     """Encoder of one board's frames. In realtime, `translator` converts slots to plant ticks."""
 
@@ -76,12 +97,12 @@ class FrameWriter:
         run_id: int,
         incarnation: int,
         translator: SlotTranslator | None = None,
-        relay: Relay | None = None,
     ) -> None:
         self.run_id = run_id
         self.incarnation = incarnation
         self.view = view
-        self.relay = relay
+        self.relay: Relay | None = None
+        """The source of the copies that the frames carry on a robot with spare links."""
         self._translator = translator
         self._links = list(links)
         self._on_bus = config.on_bus
@@ -121,15 +142,45 @@ class FrameWriter:
     def _frame(
         self, tick: int, link: int, gossip: Gossip, body: BodyData, roll: Roll = NO_ROLL
     ) -> LinkFrame:
-        head = self.run_id, self.incarnation, tick, self._links[link].newest_tick
-        epoch = NO_EPOCH if gossip.round == self._decided_round else gossip.epoch
-        vote, optional = (epoch, gossip.round, *gossip.best), (gossip.payload, int(gossip.silent))
-        if link == self.ankle_link:
-            vote, optional = NO_VOTE, ((), 0)
-        sample_tick, has_dynamics, values = body
-        relayed = NO_TICK if self.relay is None else self.relay.body_heard_tick(link), b""
-        frame = LinkFrame._make(
-            (*head, *vote, sample_tick, has_dynamics, *values, *optional, *relayed, *roll)
+        vote = NO_VOTE if link == self.ankle_link else gossip
+        epoch = NO_EPOCH if vote.round == self._decided_round else vote.epoch
+        sample_tick, (lower_rad, lower_rad_s), supported, measured = body
+        felt, dynamics = (0, UNLOADED) if measured is None else (1, measured)
+        heard_tick = self._links[link].newest_tick
+        body_heard_tick = NO_TICK if self.relay is None else self.relay.body_heard_tick(link)
+        copies = b""  # The relay adds them when all frames are complete.
+        # In the order of the fields: with this many keywords, a tick takes a tenth longer.
+        frame = LinkFrame(
+            self.run_id,
+            self.incarnation,
+            tick,
+            heard_tick,
+            epoch,
+            vote.round,
+            vote.best.urgency,
+            vote.best.board,
+            sample_tick,
+            felt,
+            lower_rad,
+            lower_rad_s,
+            supported.mass_kg,
+            supported.x_m,
+            supported.y_m,
+            supported.x_m_s,
+            supported.y_m_s,
+            dynamics.lower_link_rad_s2,
+            dynamics.x_m_s2,
+            dynamics.y_m_s2,
+            dynamics.force_x_n,
+            dynamics.force_y_n,
+            dynamics.moment_nm,
+            vote.payload,
+            int(vote.silent),
+            body_heard_tick,
+            copies,
+            roll.tick,
+            roll.rad,
+            roll.rad_s,
         )
         return frame if self._translator is None else self._translator.outgoing(frame)
 
@@ -138,10 +189,13 @@ class FrameWriter:
         if self._for_below not in self._body_getters:
             return None
         link = self._body_getters.index(self._for_below)
-        overtaken = self.view.backfill(sent_tick=output.bodies[link][0])
+        overtaken = self.view.backfill(sent_tick=output.bodies[link].sample_tick)
         if overtaken is None:
             return None
-        return link, self._frame(tick, link, output.sent_gossip, self._downward(*overtaken))
+        sample_tick, sample = overtaken
+        return link, self._frame(
+            tick, link, output.sent_gossip, self._downward(sample_tick, sample)
+        )
 
     def to_plant(
         self,
@@ -153,7 +207,7 @@ class FrameWriter:
         payloads: Sequence[bytes],
     ) -> bytes:
         """Encode the torque frame, with the board's state and the receipts for `payloads`."""
-        epoch, round_, (urgency, candidate) = output.gossip[:3]
+        vote = output.gossip
         receipts = [
             LinkUse(
                 link.heard_mask,
@@ -164,23 +218,22 @@ class FrameWriter:
             for link, payload in zip(self._links, payloads, strict=True)
         ]
         frame = TorqueFrame(
-            self.run_id,
-            self.incarnation,
-            tick if self._translator is None else self._translator.plant_tick(tick),
-            output.torque_nm,
-            int(output.state),
-            int(output.enabled),
-            output.controlled_rad,
-            epoch,
-            round_,
-            urgency,
-            candidate,
-            counter,
-            counted,
-            tuple(receipts),
-            *(_vote_details(output.gossip) if self._reports_votes else ()),
+            run_id=self.run_id,
+            incarnation=self.incarnation,
+            tick=tick if self._translator is None else self._translator.plant_tick(tick),
+            torque_nm=output.torque_nm,
+            state=int(output.state),
+            enabled=int(output.enabled),
+            controlled_rad=output.controlled_rad,
+            epoch=vote.epoch,
+            round=vote.round,
+            urgency=vote.best.urgency,
+            candidate=vote.best.board,
+            counter=counter,
+            counted=counted,
+            links=tuple(receipts),
         )
-        return encode(frame)
+        return encode(_with_vote_details(frame, vote) if self._reports_votes else frame)
 
     def fault_frames(self, tick: int, code: int, trace: str) -> tuple[bytes, ...]:
         """Encode a fault of a local tick."""
@@ -189,22 +242,20 @@ class FrameWriter:
         return fault_frames(self.run_id, self.incarnation, tick, code, trace)
 
     def _for_below(self, state: State) -> BodyData:
-        return self._downward(*self.view.for_below(state))
+        tick, sample = self.view.for_below(state)
+        return self._downward(tick, sample)
 
     def _downward(self, tick: int, sample: BodySample | None) -> BodyData:
         if sample is None:
-            return NO_TICK, 0, EMPTY_BODY_FIELDS
-        joint, link, supported, dynamics = sample
-        lower = link.rad - joint.rad, link.rad_s - joint.rad_s
-        if dynamics is None or self.view.hides_forces:
-            return tick, 0, (*lower, *supported, *UNLOADED)
-        return tick, 1, (*lower, *supported, *dynamics)
+            return NO_BODY_DATA
+        joint, segment, supported, dynamics = sample
+        lower = segment.rad - joint.rad, segment.rad_s - joint.rad_s
+        return BodyData(tick, lower, supported, None if self.view.hides_forces else dynamics)
 
     def _for_above(self, _state: State) -> BodyData:
-        tick, link = self.view.for_above()
-        if self.view.requests_pause and tick != NO_TICK:
-            return tick, 0, (*link, *NO_MASS._replace(mass_kg=PAUSE_REQUEST), *UNLOADED)
-        return tick, 0, (*link, *NO_MASS, *UNLOADED)
+        tick, segment = self.view.for_above()
+        pauses = self.view.requests_pause and tick != NO_TICK
+        return BodyData(tick, segment, PAUSE if pauses else NO_MASS)
 
 
 def fault_frames(
@@ -220,17 +271,21 @@ def fault_frames(
         text[start : start + FAULT_TEXT_BYTES_MAX]
         for start in range(0, len(text), FAULT_TEXT_BYTES_MAX)
     ][:FAULT_PARTS_MAX]
-    header = run_id, incarnation, tick, code
     return tuple(
-        encode(Fault(*header, part, len(texts), chunk)) for part, chunk in enumerate(texts)
+        encode(Fault(run_id, incarnation, tick, code, part, len(texts), chunk))
+        for part, chunk in enumerate(texts)
     )
 
 
-def _vote_details(vote: Gossip) -> tuple[Any, ...]:
-    """Return the optional torque frame fields, from which a recording restores the vote."""
-    estimate = () if vote.estimate is None else (vote.estimate, vote.tolerance)
-    return vote.payload, int(vote.silent), *estimate
+def _with_vote_details(frame: TorqueFrame, vote: Gossip) -> TorqueFrame:
+    """Add the optional fields from which a recording restores the vote."""
+    return frame._replace(
+        payload=vote.payload,
+        silent=int(vote.silent),
+        estimate=0.0 if vote.estimate is None else vote.estimate,
+        tolerance=NO_ESTIMATE if vote.estimate is None else vote.tolerance,
+    )
 
 
 def _no_body_data(_state: State) -> BodyData:
-    return NO_TICK, 0, EMPTY_BODY_FIELDS
+    return NO_BODY_DATA

@@ -14,9 +14,10 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.links.inbox import Arrival, Inbox
 from module_agent.firmware.realtime.translator import SlotTranslator
 from protocol.wire.copies import BACKFILL, CopyHeader, pack_copy, split_copies, unpack_copy
-from protocol.wire.frames import NO_TICK, LinkFrame, ProtocolError, Reason
+from protocol.wire.frames import NO_TICK, LinkFrame, Observation, ProtocolError, Reason
 from protocol.wire.link_frame import COPIES_BYTES_MAX
 
 WINDOW_TICKS = 64
@@ -159,3 +160,26 @@ class Relay:
             rejected[Reason.RANGE] += 1
         else:
             yield origin, frame if self._translator is None else self._translator.incoming(frame)
+
+
+class Detours:
+    """The listener of a board with spare links, between its inbox and the inbox's router."""
+
+    def __init__(self, relay: Relay, inbox: Inbox) -> None:
+        self._relay, self._inbox = relay, inbox
+
+    def consume(self, tick: int, round_: int, arrivals: Sequence[Arrival]) -> None:
+        """Pass on the body data that is new, as if it had arrived on the link of its origin."""
+        relay, inbox = self._relay, self._inbox
+        relay.advance(tick, round_)
+        new = [
+            arrival
+            for link, frame in arrivals
+            for arrival in relay.receive(link, frame, inbox.rejected)
+        ]
+        inbox.router.consume(tick, round_, new)
+
+    def awaited_links(self, observation: Observation) -> list[int]:
+        """Return the links on which a round needs a vote, because no detour brings it."""
+        present = self._inbox.present_voters(observation)
+        return [link for link in present if not self._relay.is_bypassed(link)]

@@ -16,7 +16,6 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from module_agent.firmware.board import Board
-from module_agent.firmware.election.epochs import NO_MARKS
 from module_agent.firmware.firmware import Actuation, Firmware, RepeatedObservationError
 from module_agent.firmware.realtime.mailbox import Mailbox
 from module_agent.firmware.realtime.translator import SlotTranslator
@@ -77,7 +76,7 @@ class RealtimeBoard:
             self._commands.append(observation.command)
 
     def receive(self, link: int, payload: bytes) -> int:
-        """Buffer a link frame; see `Board.hear`."""
+        """Buffer a link frame; see `Board.receive`."""
         return self.board.receive(link, payload)
 
     def step(self, slot: int) -> Actuation:
@@ -100,9 +99,7 @@ class RealtimeBoard:
     def used(self) -> SlotInputs:
         """The inputs that the last slot used."""
         taken = tuple(mailbox.taken for mailbox in self._mailboxes)
-        election = self.board.election
-        marks = NO_MARKS if election is None else election.marks
-        return SlotInputs(self.seen_tick, taken, marks)
+        return SlotInputs(self.seen_tick, taken, self.board.election.marks)
 
     def link_state(self, link: int) -> tuple[int, bool]:
         """Return the tick of a link's newest frame, and whether its sender is on the roster."""

@@ -91,6 +91,7 @@ class BodySample(NamedTuple):
 
     joint: AngleAndRate
     link: AngleAndRate
+    """The orientation of the segment in space."""
     supported: CarriedMass
     dynamics: JointDynamics | None = None
     """The joint's acceleration and the forces on the supported mass, or None if unknown."""
@@ -230,10 +231,8 @@ class BodyView:
                 return
             frames = [by_branch[child] for child in needed]
         reported = AngleAndRate(frames[0].lower_link_rad, frames[0].lower_link_rad_s)
-        above = lump_masses([CarriedMass(*part[12:17]) for part in frames])
-        forces = sum_dynamics(
-            [JointDynamics(*part[17:23]) if part.felt else None for part in frames]
-        )
+        above = lump_masses([_supported_mass(part) for part in frames])
+        forces = sum_dynamics([_joint_dynamics(part) for part in frames])
         self._complete_sample(tick, self._orientation(tick, reported), above, forces)
 
     def receive_from_below(self, frame: LinkFrame) -> None:
@@ -291,24 +290,26 @@ class BodyView:
         """Return the segment's orientation by its IMU, if it has one."""
         return self._imu.get(tick, otherwise)
 
-    def _carrier(self, link: AngleAndRate) -> AngleAndRate:
+    def _carrier(self, orientation: AngleAndRate) -> AngleAndRate:
         """Return the orientation with which dead reckoning turns the supported mass."""
-        return link
+        return orientation
 
     def _complete_sample(
-        self, tick: int, link: AngleAndRate, above: CarriedMass, forces: JointDynamics | None
+        self, tick: int, orientation: AngleAndRate, above: CarriedMass, forces: JointDynamics | None
     ) -> None:
-        supported = add_segment(self.segment, link.rad, link.rad_s, above, self._arithmetic)
-        dynamics = None if forces is None else self._dynamics(tick, link, forces)
+        supported = add_segment(
+            self.segment, orientation.rad, orientation.rad_s, above, self._arithmetic
+        )
+        dynamics = None if forces is None else self._dynamics(tick, orientation, forces)
         if tick not in self._complete:
             self._just_completed.append(tick)
-        self._complete[tick] = BodySample(self._joint[tick], link, supported, dynamics)
+        self._complete[tick] = BodySample(self._joint[tick], orientation, supported, dynamics)
         if tick >= self._newest_complete_tick:
             self._newest_complete_tick = tick
-            self._shape = shape_of(above, link.rad, self._arithmetic)
+            self._shape = shape_of(above, orientation.rad, self._arithmetic)
 
     def _dynamics(
-        self, tick: int, link: AngleAndRate, above: JointDynamics
+        self, tick: int, orientation: AngleAndRate, above: JointDynamics
     ) -> JointDynamics | None:
         """Compute the joint's dynamics from the local IMU, or else from the data from above."""
         measured = self._accelerations.get(tick)
@@ -317,11 +318,23 @@ class BodyView:
         if self.has_imu:
             above_imu_m = self.segment.length_m - self.imu_height_m
             x_m_s2, y_m_s2 = upper_end_acceleration(
-                measured, above_imu_m, link.rad, link.rad_s, self._arithmetic
+                measured, above_imu_m, orientation.rad, orientation.rad_s, self._arithmetic
             )
-            above = JointDynamics(measured.link_rad_s2, x_m_s2, y_m_s2, *above[3:])
+            above = JointDynamics(
+                measured.segment_rad_s2,
+                x_m_s2,
+                y_m_s2,
+                above.force_x_n,
+                above.force_y_n,
+                above.moment_nm,
+            )
         return add_forces(
-            self.segment, link.rad, link.rad_s, measured.joint_rad_s2, above, self._arithmetic
+            self.segment,
+            orientation.rad,
+            orientation.rad_s,
+            measured.joint_rad_s2,
+            above,
+            self._arithmetic,
         )
 
     def _store_lower(self, tick: int, lower: AngleAndRate) -> None:
@@ -347,12 +360,15 @@ class BodyView:
     def _dead_reckoned(self, tick: int) -> BodySample:
         joint = self._joint[tick]
         lower = self._lower.get(tick, self._last_lower)
-        link = self._orientation(tick, self._by_encoders(lower, joint))
+        orientation = self._orientation(tick, self._by_encoders(lower, joint))
         above = NO_MASS
         if self._shape is not None:
-            above = carried_rigidly(self._shape, *self._carrier(link), self._arithmetic)
+            carrier = self._carrier(orientation)
+            above = carried_rigidly(self._shape, carrier.rad, carrier.rad_s, self._arithmetic)
         return BodySample(
-            joint, link, add_segment(self.segment, link.rad, link.rad_s, above, self._arithmetic)
+            joint,
+            orientation,
+            add_segment(self.segment, orientation.rad, orientation.rad_s, above, self._arithmetic),
         )
 
     def _hold(self, end: int) -> None:
@@ -363,3 +379,22 @@ class BodyView:
                 self._joint[missing] = held.joint
                 if self.has_imu:
                     self._imu[missing] = held.imu
+
+
+def _supported_mass(frame: LinkFrame) -> CarriedMass:
+    return CarriedMass(
+        frame.mass_kg, frame.com_x_m, frame.com_y_m, frame.com_x_m_s, frame.com_y_m_s
+    )
+
+
+def _joint_dynamics(frame: LinkFrame) -> JointDynamics | None:
+    if not frame.felt:
+        return None
+    return JointDynamics(
+        frame.lower_link_rad_s2,
+        frame.joint_x_m_s2,
+        frame.joint_y_m_s2,
+        frame.force_x_n,
+        frame.force_y_n,
+        frame.moment_nm,
+    )

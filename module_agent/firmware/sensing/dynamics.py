@@ -22,7 +22,7 @@ class MeasuredAccelerations(NamedTuple):
     """One tick's accelerations from the board's sensors. All but the joint's need an IMU."""
 
     joint_rad_s2: float
-    link_rad_s2: float
+    segment_rad_s2: float
     across_m_s2: float
     """Specific force at the IMU, across and along the segment."""
     along_m_s2: float
@@ -73,7 +73,7 @@ def upper_end_acceleration(
     arithmetic: Arithmetic = LIBM,
 ) -> tuple[float, float]:
     """Return the acceleration in space of a segment's upper end, `above_imu_m` above the IMU."""
-    across_m_s2 = measured.across_m_s2 + above_imu_m * measured.link_rad_s2
+    across_m_s2 = measured.across_m_s2 + above_imu_m * measured.segment_rad_s2
     along_m_s2 = measured.along_m_s2 - above_imu_m * (rate_rad_s * rate_rad_s)
     sine, cosine = arithmetic.sin(angle_rad), arithmetic.cos(angle_rad)
     return (
@@ -83,7 +83,7 @@ def upper_end_acceleration(
 
 
 def add_forces(
-    link: Segment,
+    segment: Segment,
     angle_rad: float,
     rate_rad_s: float,
     joint_rad_s2: float,
@@ -99,19 +99,19 @@ def add_forces(
     rad_s2, centripetal = above.lower_link_rad_s2, rate_rad_s * rate_rad_s
     # Acceleration of a point on the segment relative to its lower end, per metre of distance.
     x_per_m, y_per_m = rad_s2 * cosine - centripetal * sine, -(rad_s2 * sine + centripetal * cosine)
-    x_m_s2 = above.x_m_s2 - link.length_m * x_per_m
-    y_m_s2 = above.y_m_s2 - link.length_m * y_per_m
-    segment_x_n = link.mass_kg * (x_m_s2 + link.com_m * x_per_m)
-    segment_y_n = link.mass_kg * ((y_m_s2 + link.com_m * y_per_m) + GRAVITY_M_S2)
-    if link.com_forward_m != 0.0:
-        segment_x_n += link.mass_kg * link.com_forward_m * y_per_m
-        segment_y_n -= link.mass_kg * link.com_forward_m * x_per_m
-    segment_nm = link.inertia_kg_m2 * rad_s2 + link.com_m * (
+    x_m_s2 = above.x_m_s2 - segment.length_m * x_per_m
+    y_m_s2 = above.y_m_s2 - segment.length_m * y_per_m
+    segment_x_n = segment.mass_kg * (x_m_s2 + segment.com_m * x_per_m)
+    segment_y_n = segment.mass_kg * ((y_m_s2 + segment.com_m * y_per_m) + GRAVITY_M_S2)
+    if segment.com_forward_m != 0.0:
+        segment_x_n += segment.mass_kg * segment.com_forward_m * y_per_m
+        segment_y_n -= segment.mass_kg * segment.com_forward_m * x_per_m
+    segment_nm = segment.inertia_kg_m2 * rad_s2 + segment.com_m * (
         segment_x_n * cosine - segment_y_n * sine
     )
-    if link.com_forward_m != 0.0:
-        segment_nm -= link.com_forward_m * (segment_x_n * sine + segment_y_n * cosine)
-    end_nm = link.length_m * (above.force_x_n * cosine - above.force_y_n * sine)
+    if segment.com_forward_m != 0.0:
+        segment_nm -= segment.com_forward_m * (segment_x_n * sine + segment_y_n * cosine)
+    end_nm = segment.length_m * (above.force_x_n * cosine - above.force_y_n * sine)
     below = JointDynamics(
         rad_s2 - joint_rad_s2,
         x_m_s2,

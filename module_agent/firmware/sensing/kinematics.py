@@ -54,7 +54,7 @@ NO_MASS = CarriedMass(0.0, 0.0, 0.0, 0.0, 0.0)
 
 
 def add_segment(
-    link: Segment,
+    segment: Segment,
     angle_rad: float,
     rate_rad_s: float,
     above: CarriedMass,
@@ -62,14 +62,18 @@ def add_segment(
 ) -> CarriedMass:
     """Lump a segment with the mass on its upper end. The result is relative to its lower end."""
     sine, cosine = arithmetic.sin(angle_rad), arithmetic.cos(angle_rad)
-    segment_kg, carried_kg = link.mass_kg, above.mass_kg
+    segment_kg, carried_kg = segment.mass_kg, above.mass_kg
     mass = segment_kg + carried_kg
-    x_m = segment_kg * link.com_m * sine + carried_kg * (link.length_m * sine + above.x_m)
-    y_m = segment_kg * link.com_m * cosine + carried_kg * (link.length_m * cosine + above.y_m)
+    x_m = segment_kg * segment.com_m * sine + carried_kg * (segment.length_m * sine + above.x_m)
+    y_m = segment_kg * segment.com_m * cosine + carried_kg * (segment.length_m * cosine + above.y_m)
     across, along = cosine * rate_rad_s, -sine * rate_rad_s
-    x_m_s = segment_kg * link.com_m * across + carried_kg * (link.length_m * across + above.x_m_s)
-    y_m_s = segment_kg * link.com_m * along + carried_kg * (link.length_m * along + above.y_m_s)
-    ahead_kg_m = segment_kg * link.com_forward_m
+    x_m_s = segment_kg * segment.com_m * across + carried_kg * (
+        segment.length_m * across + above.x_m_s
+    )
+    y_m_s = segment_kg * segment.com_m * along + carried_kg * (
+        segment.length_m * along + above.y_m_s
+    )
+    ahead_kg_m = segment_kg * segment.com_forward_m
     if ahead_kg_m != 0.0:
         x_m += ahead_kg_m * cosine
         y_m -= ahead_kg_m * sine

@@ -8,6 +8,7 @@ from functools import partial
 
 from decmesh.conformance.script import Cue, Input, Reaction, Reply, ScriptRunner
 from module_agent.firmware.board import Board
+from module_agent.firmware.election.epochs import Election
 from module_agent.firmware.links.frame_writer import TickOutput
 from module_agent.firmware.links.link_receiver import LinkReceiver
 from protocol.robot.states import COUNTERS
@@ -36,7 +37,7 @@ def in_firmware(mutate: Callable[[Board], None]) -> Mutant:
 
 
 def in_elections(mutate: Callable[[Board], None]) -> Mutant:
-    return in_firmware(lambda board: None if board.election is None else mutate(board))
+    return in_firmware(lambda board: None if board.config.election is None else mutate(board))
 
 
 def in_reply(change: Callable[[Input, Reply], Reply]) -> Mutant:
@@ -136,11 +137,7 @@ def never_waits_for_frames(board: Board) -> None:
 def sends_negated_rate(board: Board) -> None:
     def mutate(bodies: Method) -> Method:
         def mutated(*args: object) -> list[object]:
-            samples_sent = bodies(*args)
-            return [
-                (tick, has_dynamics, (rad, -rate, *rest))
-                for tick, has_dynamics, (rad, rate, *rest) in samples_sent
-            ]
+            return [body._replace(lower=(body.lower[0], -body.lower[1])) for body in bodies(*args)]
 
         return mutated
 
@@ -187,7 +184,7 @@ def enabled_a_tick_late(board: Board) -> None:
 
 
 def always_keeps_last(board: Board) -> None:
-    assert board.election is not None
+    assert isinstance(board.election, Election)
     board.election.config = board.election.config._replace(keeps_last=True)
 
 

@@ -234,7 +234,7 @@ def test_each_counter_counts_its_event_and_is_reported() -> None:
     for tick in range(9, end_tick):
         frame = torque(knee.tick(knee.decode_next(observation(1, tick, sensed, waits=0))))
         name = COUNTERS[frame.counter]
-        assert frame.counted == getattr(knee.counters, name)
+        assert frame.counted == getattr(knee.diagnostics.counters, name)
         reported[name] = frame.counted
     newest = 8 - 1  # The hip's frame of tick 8 carries the sample of the same tick.
     held_from = newest + 1 + DELAY_TICKS + 1
@@ -242,5 +242,5 @@ def test_each_counter_counts_its_event_and_is_reported() -> None:
     expected |= {"held_ticks": 5, "extrapolated_ticks": 20, "incomplete_epochs": 1}
     expected |= {"reckoned_ticks": end_tick - held_from - 25, "refused_malformed": 5 + 1}
     expected |= {"inconsistent_samples": 3, "stuck_samples": 4}
-    assert knee.counters == Counters(**expected)
+    assert knee.diagnostics.counters == Counters(**expected)
     assert set(reported) == set(COUNTERS)

@@ -27,8 +27,8 @@ def robot(*late: int) -> Robot:
 
 
 def test_board_with_a_steady_clock_has_no_deadline_model() -> None:
-    assert board(1).missed_deadline is None
-    assert board(1, clock=ClockSpec(overrun_ticks=(3,))).missed_deadline is not None
+    assert not board(1).output_filters
+    assert board(1, clock=ClockSpec(overrun_ticks=(3,))).output_filters
 
 
 def test_late_board_repeats_its_output_with_the_current_tick() -> None:

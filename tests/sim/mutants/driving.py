@@ -76,19 +76,20 @@ def disabled_board_moves_to_its_reference(board: Board) -> None:
 
 def first_value_is_held_for_ever(board: Board) -> None:
     first: list[float] = []
+    switch: Any = board.error_source
 
     def wrap(drive: Method) -> Method:
         def mutated(*args: Any) -> Any:
-            if first and board.held_rad is None and not board.enabled:
-                board.held_rad = first[0]
+            if first and switch.held_rad is None and not board.enabled:
+                switch.held_rad = first[0]
             torque = drive(*args)
-            if not first and board.held_rad is not None:
-                first.append(board.held_rad)
+            if not first and switch.held_rad is not None:
+                first.append(switch.held_rad)
             return torque
 
         return mutated
 
-    wrap_method(board, "_run_servo", wrap)
+    wrap_method(board, "_control", wrap)
 
 
 def _servo(board: Board) -> Any:

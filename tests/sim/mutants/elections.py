@@ -4,6 +4,7 @@ from typing import Any
 
 from module_agent.firmware.board import Board
 from module_agent.firmware.controller import Candidate, Round, Vote
+from module_agent.firmware.election.epochs import Election
 from module_agent.firmware.election.max_consensus import MaxConsensus
 from protocol.robot.states import State
 from tests.sim.mutants.mutant import Method, wrap_method
@@ -126,11 +127,11 @@ def unsafe_board_stays_enabled(board: Board) -> None:
 
         return mutated
 
-    wrap_method(board, "_run_election", wrap)
+    wrap_method(board, "_elect", wrap)
 
 
 def _election(board: Board) -> Any:
-    assert board.election is not None, "the simulator's boards elect"
+    assert isinstance(board.election, Election), "the simulator's boards elect"
     return board.election
 
 

@@ -82,7 +82,8 @@ def sample_of_another_tick_is_joined(board: Board) -> None:
     def wrap(receive: Method) -> Method:
         return lambda frame: receive(frame._replace(sample_tick=frame.sample_tick + 1))
 
-    board._body_handlers = [wrap(receive) for receive in board._body_handlers]
+    router = board.inbox.router
+    router.handlers = {link: wrap(receive) for link, receive in router.handlers.items()}
 
 
 def one_branch_stands_for_all(board: Board) -> None:
@@ -96,8 +97,8 @@ def samples_are_kept_for_ever(board: Board) -> None:
 def velocity_is_sent_negated(board: Board) -> None:
     def wrap(known_body: Method) -> Method:
         def mutated(state: State) -> BodyData:
-            tick, validity, (rad, rad_s, mass, x_m, y_m, x_m_s, *rest) = known_body(state)
-            return tick, validity, (rad, rad_s, mass, x_m, y_m, -x_m_s, *rest)
+            body: BodyData = known_body(state)
+            return body._replace(supported=body.supported._replace(x_m_s=-body.supported.x_m_s))
 
         return mutated
 
@@ -107,8 +108,8 @@ def velocity_is_sent_negated(board: Board) -> None:
 def sample_is_named_a_tick_early(board: Board) -> None:
     def wrap(known_body: Method) -> Method:
         def mutated(state: State) -> BodyData:
-            tick, validity, values = known_body(state)
-            return tick - (tick > 0), validity, values
+            body: BodyData = known_body(state)
+            return body._replace(sample_tick=body.sample_tick - (body.sample_tick > 0))
 
         return mutated
 

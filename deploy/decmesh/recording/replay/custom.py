@@ -18,7 +18,7 @@ from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.files import UnreadableError
 from decmesh.recording.replay.window import history_ticks
 from decmesh.upgrade.origin import RELEASED_CONTROLLERS
-from module_agent.assembly import SandboxedParts
+from module_agent.assembly import LoadedServo, SandboxedParts
 from module_agent.custom.sandbox import IN_MEMORY
 from module_agent.firmware.board_log import BoardLog
 from module_agent.firmware.config import BoardConfig, Source
@@ -27,6 +27,7 @@ from module_agent.firmware.controller import (
     Controller,
     ElectionRule,
     FaultError,
+    FinalTorque,
     Round,
     ServoInput,
     Vote,
@@ -205,12 +206,12 @@ class RecordedParts:
             return self._executed.servo(_located(source, file), config, incarnation)
         return RecordedServo(self._answers, config, incarnation)
 
-    def compiled_servo(self, config: BoardConfig, run_id: int, incarnation: int) -> Controller:
+    def compiled_servo(self, config: BoardConfig, run_id: int, incarnation: int) -> LoadedServo:
         """Return a board's control law in C. Raises `UnreadableError` if it cannot start."""
         assert config.compiled is not None
         file = self._files.get(config.compiled.spec.sha256)
         if file is None:
-            return RecordedServo(self._answers, config, incarnation)
+            return LoadedServo(RecordedServo(self._answers, config, incarnation))
         located = replace(config, compiled=config.compiled._replace(path=str(file)))
         try:
             return self._executed.compiled_servo(located, run_id, incarnation)
@@ -331,11 +332,8 @@ class _FromRecording:
         return FaultError(self._fault.code, summary=self._fault.text, trace="")
 
 
-class RecordedServo(_FromRecording):
+class RecordedServo(_FromRecording, FinalTorque):
     """A servo that returns the torques that its board commanded in the recording."""
-
-    gives_final_torque = True
-    """The torques have already passed through the supervisor of fail-operational mode."""
 
     def __init__(self, answers: RecordedAnswers, config: BoardConfig, incarnation: int) -> None:
         super().__init__(answers, config, incarnation)

@@ -6,7 +6,11 @@ from math import nan
 import pytest
 from msgspec import structs
 
-from module_agent.firmware.control.compensation import Compensation, with_compensation
+from module_agent.firmware.control.compensation import (
+    Compensation,
+    estimated_support,
+    with_compensation,
+)
 from module_agent.firmware.control.estimators import TwoLags
 from module_agent.firmware.control.servo import Servo, plain_servo
 from module_agent.firmware.controller import ServoInput
@@ -163,15 +167,17 @@ def test_tilt_estimate_is_held_during_dead_reckoning() -> None:
 def test_bottom_board_reckons_from_the_estimated_tilt() -> None:
     """The orientation that it sends upwards is the estimated tilt plus the joint angle."""
     level, tilted = (board(0, estimators=EstimatorSpec(tilt_gain=gain)) for gain in (0.0, 0.25))
-    assert level.support is None
-    assert tilted.support is not None
-    tilted.support.update(0.0, -40.0)
+    assert estimated_support(level.servo, level.config) is None
+    support = estimated_support(tilted.servo, tilted.config)
+    assert support is not None
+    support.update(0.0, -40.0)
     frames = [
         link(ankle.tick(ankle.decode_next(observation(0, -DELAY_TICKS, still))))
         for ankle in (level, tilted)
     ]
     assert [frame.sample_tick for frame in frames] == [-DELAY_TICKS] * 2
     apart_rad = frames[1].lower_link_rad - frames[0].lower_link_rad
-    assert apart_rad == pytest.approx(tilted.support.now.rad)
-    assert tilted.support.now.rad == pytest.approx(0.04)
-    assert board(1, estimators=EstimatorSpec(tilt_gain=0.25)).support is None
+    assert apart_rad == pytest.approx(support.now.rad)
+    assert support.now.rad == pytest.approx(0.04)
+    knee = board(1, estimators=EstimatorSpec(tilt_gain=0.25))
+    assert estimated_support(knee.servo, knee.config) is None

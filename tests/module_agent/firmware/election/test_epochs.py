@@ -314,7 +314,7 @@ def test_cut_chain_follows_its_policy_and_recovers(keeps_last: bool, meanwhile: 
     for epoch in (3, 4, 5):
         assert enabled[epoch * PERIOD_TICKS + ROUNDS] == meanwhile
     assert enabled[6 * PERIOD_TICKS + ROUNDS] == [0, 0, 1]
-    counts = [node.election.incomplete_epochs for node in robot.boards if node.election is not None]
+    counts = [node.election.incomplete_epochs for node in robot.boards]
     assert counts == [0, 3, 3]
 
 

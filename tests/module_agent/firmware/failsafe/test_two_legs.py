@@ -11,6 +11,7 @@ from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from module_agent.firmware.config import board_config
 from module_agent.firmware.failsafe.ankle_link import FOLLOW_FADE_S, AnkleLink
+from module_agent.firmware.links.frame_writer import BLANK_FRAME
 from module_agent.firmware.sensing.body_view import LEVEL, BodySample
 from module_agent.firmware.sensing.kinematics import CarriedMass
 from protocol.robot.states import State
@@ -144,8 +145,9 @@ def test_following_begins_and_ends_without_a_step() -> None:
     link, torques_nm = AnkleLink(TICK_S, TIMEOUT_TICKS), [0.0]
     for tick in range(2, 200):
         if tick <= 100:
-            values = AnkleReport(tick - 1, 10.0, healthy=True).body_values
-            link.receive(LinkFrame(1, 1, tick - 1, 0, NO_EPOCH, 0, 0.0, 0, tick - 1, 0, *values))
+            rad, rad_s = AnkleReport(tick - 1, 10.0, healthy=True).lower_segment
+            frame = BLANK_FRAME._replace(lower_link_rad=rad, lower_link_rad_s=rad_s)
+            link.receive(frame._replace(sample_tick=tick - 1))
         link.trimmed(tick, UPRIGHT, torques_nm[-1], healthy=False)
         torques_nm.append(link.blended_nm(0.0))
     assert (max(torques_nm), torques_nm[-1]) == (10.0, 0.0)

@@ -5,14 +5,14 @@ from math import nan
 
 import pytest
 
-from module_agent.firmware.links.frame_writer import EMPTY_BODY_FIELDS, NO_VOTE
+from module_agent.firmware.links.frame_writer import BLANK_FRAME
 from module_agent.firmware.links.relay import DuplicateFilter, Relay
 from protocol.wire.copies import BACKFILL, detours_of, pack_copy, split_copies
-from protocol.wire.frames import NO_TICK, LinkFrame, Reason
+from protocol.wire.frames import NO_TICK, Reason
 from tests.module_agent.robot import config
 from tests.protocol.wire.test_copies import DOWN, ring
 
-EMPTY = LinkFrame(1, 1, 9, 8, *NO_VOTE, NO_TICK, 0, *EMPTY_BODY_FIELDS)
+EMPTY = BLANK_FRAME._replace(run_id=1, incarnation=1, tick=9, heard_tick=8)
 ANKLE_LINK, HIP_LINK = 0, 1
 
 
