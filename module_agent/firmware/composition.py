@@ -1,7 +1,8 @@
 """The parts of a board: those of the paper, and one function for each feature that it lacks.
 
 A feature wraps a part, or adds a sensor, a listener or an output filter. Sensors and filters run in
-the order of their lists. A board without a feature runs none of its code.
+the order of their lists. A board without a feature runs none of its code. The fail-operational
+mode also needs its own view and sensor selection, which `module_agent.assembly` supplies.
 """
 
 from collections.abc import Callable, Sequence
@@ -32,7 +33,7 @@ from module_agent.firmware.failsafe.supervised_parts import (
 from module_agent.firmware.failsafe.supervisor import Supervisor
 from module_agent.firmware.failsafe.view import ReconstructingView
 from module_agent.firmware.links.frame_writer import FrameWriter
-from module_agent.firmware.links.inbox import BodyRouter, Inbox, body_handlers
+from module_agent.firmware.links.inbox import BodyRouter, Inbox, RosterlessServo, body_handlers
 from module_agent.firmware.links.link_receiver import LinkEnd
 from module_agent.firmware.links.relay import Detours, Relay
 from module_agent.firmware.missed_deadline import MissedDeadline
@@ -71,6 +72,8 @@ def compose(config: BoardConfig, components: Components, *, run_id: int, incarna
         parts = _with_supervisor(parts, config, components)
     if config.sideways is not None:
         parts = _with_sideways_balance(parts, config, components)
+    if config.neighbour_timeout_ticks and config.controller is not None:
+        parts = parts._replace(servo=RosterlessServo(parts.servo, components.receivers))
     if config.clock != STEADY:
         parts = _with_missed_deadlines(parts, config)  # Last, so that it repeats the whole output.
     return parts

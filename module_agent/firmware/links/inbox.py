@@ -10,9 +10,9 @@ from functools import partial
 from typing import Protocol
 
 from module_agent.firmware.config import BoardConfig
-from module_agent.firmware.controller import Candidate
+from module_agent.firmware.controller import Candidate, Controller, ServoInput
 from module_agent.firmware.election.epochs import Gossip, ReceivedGossip
-from module_agent.firmware.links.link_receiver import LinkEnd
+from module_agent.firmware.links.link_receiver import LinkEnd, without_roster
 from module_agent.firmware.sensing.body_view import BodyView
 from protocol.robot.bus import BusOrder
 from protocol.robot.events import ANY, LinkOrder, decode_board_command
@@ -108,6 +108,18 @@ class BodyRouter:
         for link, frame in arrivals:
             if link in self.handlers:
                 self.handlers[link](frame)
+
+
+class RosterlessServo:
+    """A custom controller that learns of absent neighbours only by their timeout (S38)."""
+
+    def __init__(self, inner: Controller, receivers: Sequence[LinkEnd]) -> None:
+        self._inner, self._receivers = inner, receivers
+
+    def torque_nm(self, seen: ServoInput) -> float:
+        """Return the controller's torque for an observation without the plant's roster."""
+        observation = without_roster(seen.observation, self._receivers)
+        return self._inner.torque_nm(seen._replace(observation=observation))
 
 
 def body_handlers(config: BoardConfig, view: BodyView) -> dict[int, FrameHandler]:
