@@ -114,7 +114,10 @@ class Firmware(ABC):
             return []
         tick = self.next_tick - 1
         lines = self.log.take(tick, final=final or self.fault is not None)
-        return [Log(self.run_id, self.incarnation, *line) for line in lines]
+        return [
+            Log(self.run_id, self.incarnation, line_tick, number, time_ns, text)
+            for line_tick, number, time_ns, text in lines
+        ]
 
     def decode_next(self, payload: bytes) -> Observation:
         """Decode and validate the observation of the next tick.

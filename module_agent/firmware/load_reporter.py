@@ -25,7 +25,7 @@ class LoadReporter:
     """A buffer for one frame's ticks. The profile is spread over consecutive frames."""
 
     def __init__(self, run_id: int, incarnation: int) -> None:
-        self._sender = run_id, incarnation
+        self._run_id, self._incarnation = run_id, incarnation
         self._first_tick = 0
         self._ticks: deque[int] = deque(maxlen=TICKS_PER_FRAME)
         self._lines: deque[FunctionShare] = deque()
@@ -44,7 +44,16 @@ class LoadReporter:
         if not self._lines:
             self._lines.extend(_most_expensive(profile()))
         lines = [self._lines.popleft() for _ in range(min(FUNCTIONS_PER_FRAME, len(self._lines)))]
-        report = Mcu(*self._sender, self._first_tick, *memory, tuple(lines), tuple(self._ticks))
+        report = Mcu(
+            run_id=self._run_id,
+            incarnation=self._incarnation,
+            tick=self._first_tick,
+            flash_bytes=memory.flash_bytes,
+            ram_bytes=memory.ram_bytes,
+            stack_bytes=memory.stack_bytes,
+            functions=tuple(lines),
+            ticks=tuple(self._ticks),
+        )
         self._ticks.clear()
         return encode(report)
 
