@@ -118,6 +118,8 @@ def test_replay_reports_identical_and_the_tick_count(run_folder: Path) -> None:
         "difference": None,
         "other_arithmetic": [],
         "other_engine": None,
+        "edit": None,
+        "substituted": [],
         "emulated": [],
         "fixes": [],
         "largest_deviation": {"angle_rad": 0.0, "rate_rad_s": 0.0, "torque_nm": 0.0},
