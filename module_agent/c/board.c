@@ -198,7 +198,8 @@ void board_play(board_t *board, int64_t slot) {
     }
     board->next_slot = slot + 1;
     board->pending = false;
-    view_advance(&board->view, slot, known_neighbours(board));
+    /* The chip's instruction counts depend on reading the roster through `now`. */
+    view_advance(&board->view, slot, NEIGHBOUR_TIMEOUT ? known_neighbours(board) : now->neighbours);
     ground_advance(&board->failsafe.ground, slot);
     bool safe = sensing_read(&board->sensing, seen_slot, &now->readings);
     if (safe) view_sense(&board->view, seen_slot, &board->sensing.selected, board->estimators.tilt);
