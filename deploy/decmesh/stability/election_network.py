@@ -171,6 +171,8 @@ def deliveries(scenario: Scenario, links: Links) -> Deliveries:
         return Deliveries(_flooded(newest, shape, 0, voting), decides, votes)
     if scenario.election.incomplete == "keep-last":
         for pair, sent in newest.items():
+            if scenario.neighbour_timeout_ticks and links.get(pair, PERFECT).cut:
+                continue  # The receiver takes this neighbour for absent (S38).
             received = sent[:, 1:] >= 0
             if scenario.spare_links and (detour := scenario.network.detour(pair)):
                 received |= np.all([newest[hop][:, 1:] >= 0 for hop in pairwise(detour)], axis=0)
