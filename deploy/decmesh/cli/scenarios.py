@@ -226,9 +226,8 @@ def _print_report(
     warnings += bus.bus_warnings(scenario, forecast) if forecast else ()
     warnings += stability_text.election_warnings(robot, loop)
     warnings += redundancy_text.redundancy_warnings(scenario, loop.redundancy)
-    warnings += silences.timeout_warnings(scenario)
     warnings += [*stability_text.friction_notes(robot), *_emulation_warnings(scenario)]
-    warnings += stability_text.program_notes(scenario)
+    warnings += [*stability_text.program_notes(scenario), *silences.timeout_warnings(scenario)]
     if is_resolved(name) and any("--set " in line for line in warnings):
         warnings.append("a resolved scenario accepts no --set; apply the settings to its TOML file")
     if as_json:

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 from decmesh.conformance.clauses import Clause, ReplyValues
 from decmesh.conformance.script import Cue, Reaction, Reply, Script, Step
 from protocol.wire.frames import Observation, ProtocolError, decode
+from protocol.wire.wire_features import missing_features
 
 INPUTS = {
     Cue.ENROL: "enrolment",
@@ -109,7 +110,8 @@ def _difference(actual: ReplyValues, expected: ReplyValues, tolerance: float) ->
         if name not in actual:
             return f"{name} is missing, expected {value}"
         if not _same(actual[name], value, tolerance):
-            return f"{name} is {actual[name]}, expected {value}"
+            lacking = missing_features(value, actual[name]) if name == "features" else None
+            return f"{name} is {actual[name]}, expected {value}" + f": {lacking}" * bool(lacking)
     return ""
 
 

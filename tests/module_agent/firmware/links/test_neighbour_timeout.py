@@ -7,6 +7,7 @@ from random import Random
 import pytest
 
 from decmesh.launch.twin import Twin
+from decmesh.scenario.inverse_tables import scenario_tables
 from decmesh.scenario.load import load
 from module_agent.assembly import assemble, build_board, build_native_board
 from module_agent.firmware.links.neighbour_timeout import NeighbourTimeout
@@ -172,6 +173,11 @@ def test_without_the_key_the_roster_changes_torques_or_votes(name):
         for seed in range(3)
         for unplugged, cut in paired_outputs(*unplugging(name, seed, has_key=False), build_board)
     )
+
+
+def test_a_saved_scenario_keeps_the_timeout():
+    tables = scenario_tables(load("ring", [f"{KEY}=7"]))
+    assert tables["network"] == {"spare_links": ["ankle-hip"], "neighbour_timeout_ms": 7.0}
 
 
 def test_a_timeout_must_be_whole_ticks():
