@@ -31,7 +31,7 @@ def subfolders(package: Path) -> list[str]:
 def test_the_table_of_the_paper_names_existing_code() -> None:
     table = section(CHAPTERS / "architecture.md", "The paper in the code")
     rows = re.findall(r"\]\(([\w./]+\.py)\) \| `([\w.]+)` \|", table)
-    assert len(rows) == table.count("\n| ") - 1
+    assert len(rows) == table.count("\n| ") - table.count("\n|---")
     assert "architecture.md#the-paper-in-the-code" in text_of(README)
     for file, code in rows:
         source = text_of(CHAPTERS / file)
