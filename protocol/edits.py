@@ -3,6 +3,7 @@
 1. An edit takes effect: the Python code runs instead of the copy.
 2. `DECMESH_BOARDS=c` and `DECMESH_LOOP=c` run the copies all the same, to compare them with Python.
 3. A process looks for edits once, as it imports the simulation, so they describe the code it runs.
+   The Python API reports later ones, since a notebook keeps running.
 4. The first process of a command prints a note. Its children inherit `NOTED_VARIABLE`.
 """
 
@@ -83,6 +84,23 @@ def print_edit_note(*, board_only: bool = False) -> None:
     if note is not None and os.environ.get(NOTED_VARIABLE) != edits_id(all_edits()):
         os.environ[NOTED_VARIABLE] = edits_id(all_edits())
         print(note, file=sys.stderr, flush=True)
+
+
+def print_session_notes() -> None:
+    """Print the note, and another if sources have changed during this long-lived process."""
+    print_edit_note()
+    current, loaded = changed_sources(), all_edits()
+    if names := {name for name in {*current, *loaded} if current.get(name) != loaded.get(name)}:
+        _print_once(
+            f"note: {edits_text(names)} came after this Python session loaded decmesh, so runs in"
+            " this process ignore it, unlike those in workers or processes; restart Python",
+            edits_id(current),
+        )
+
+
+@cache
+def _print_once(note: str, _revision: str) -> None:
+    print(note, file=sys.stderr, flush=True)
 
 
 def _effect(edits: Edits, *, board_only: bool) -> str:

@@ -244,3 +244,14 @@ def test_a_journal_keeps_the_results_of_an_edit_apart(edited, tmp_path):
     both = keys(edited)
     assert len(set(both)) == 2
     assert keys(edited) == keys(None) == both
+
+
+def test_an_edit_during_a_python_session_is_reported_once(monkeypatch, capsys):
+    edits.print_session_notes()
+    assert "restart" not in capsys.readouterr().err
+    monkeypatch.setattr(edits, "changed_sources", lambda: {**edits.all_edits(), SENSORS: "0"})
+    for _ in range(2):
+        edits.print_session_notes()
+    (line,) = capsys.readouterr().err.splitlines()
+    assert SENSORS in line
+    assert "restart Python" in line

@@ -35,7 +35,7 @@ from plant_server.session.status import ABSENT
 from plant_server.session.watch import PlantWatch
 from plant_server.spool.facts import BACKENDS, facts, substitution_text
 from plant_server.spool.spool import Spool
-from protocol.edits import print_edit_note
+from protocol.edits import print_session_notes
 from protocol.robot.events import Command, EventError
 from protocol.robot.scenario import Scenario, ScenarioError, ScenarioEvent
 from protocol.robot.states import State
@@ -87,7 +87,7 @@ class Robot:
                 "run.mode: realtime needs processes; use decmesh.run(..., processes=True)"
             )
         check_emulation(self.scenario)
-        print_edit_note()
+        print_session_notes()
         if programs := self.scenario.rig.commands:
             fix = "to start it, use decmesh.run(..., processes=True)"
             warn_at_call(f"{substitution_text(programs)}; {fix}")

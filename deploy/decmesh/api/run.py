@@ -20,7 +20,7 @@ from decmesh.scenario.user_code.class_objects import require_importable
 from module_agent.assembly import SANDBOXED
 from module_agent.custom.assignments import applied
 from plant_server.spool.spool import read_spool
-from protocol.edits import print_edit_note
+from protocol.edits import print_session_notes
 from protocol.process import priority
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import Scenario, ScenarioError
@@ -100,7 +100,7 @@ def load(
 def _run_in_processes(scenario: Scenario, plant_options: list[str], *, follow_up: bool) -> Result:
     """Run the scenario with one process per board. All processes have exited on return."""
     check_emulation(scenario)
-    print_edit_note()
+    print_session_notes()
     values = warn_about(AssignedValues(scenario.rig.sources))
     with (
         passed_to_children(values.assignments),

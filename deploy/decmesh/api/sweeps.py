@@ -17,7 +17,7 @@ from decmesh.failure import FailedError
 from decmesh.sweep.journal import Journal, locked_folder
 from decmesh.sweep.pool import worker_pool
 from decmesh.sweep.runner import Case, Experiment, Result, Sweep
-from protocol.edits import print_edit_note
+from protocol.edits import print_session_notes
 from protocol.process.exit_codes import ExitCode
 
 
@@ -35,7 +35,7 @@ def open_sweep(
     Without `out`, its folder is a new one in `runs/` if it has a `name`, and else temporary.
     """
     workers = None if workers is None else whole_number("workers", workers)
-    print_edit_note()
+    print_session_notes()
     assignments = CaseAssignments(experiment.sources_of)
     experiment = replace(experiment, key=partial(assignments.journal_key, experiment.key))
     work = partial(run_assigned, experiment.work)
