@@ -10,7 +10,7 @@ from decmesh.cli.options.requirements import required
 from decmesh.cli.options.strict import AllowOption, GateOptions, StrictOption
 from decmesh.cli.recorded_run import RunOutcome, run_and_record
 from decmesh.cli.run import TwinOption
-from decmesh.cli.run_printing import print_losses, print_stopped
+from decmesh.cli.run_printing import VerboseOption, print_losses, print_stopped
 from decmesh.cli.run_verdict import exit_code, verdict_line
 from decmesh.cli.terminal import (
     JsonOption,
@@ -43,6 +43,7 @@ def paper(
     as_json: JsonOption = False,
     strict: StrictOption = False,
     allow: AllowOption = None,
+    verbose: VerboseOption = False,
 ) -> None:
     """Run the paper's experiment and compare the results with its Table II.
 
@@ -73,7 +74,9 @@ def paper(
             if runs[-1].stop is not None:
                 raise runs[-1].stop
     except StoppedError:
-        print_stopped(runs, partial(_print_unfinished_paper, runs, gate, as_json=as_json))
+        print_stopped(
+            runs, partial(_print_unfinished_paper, runs, gate, as_json=as_json, verbose=verbose)
+        )
         raise
     original, distributed = runs
     from decmesh.plots import figures
@@ -87,9 +90,9 @@ def paper(
     else:
         from decmesh.text.run_output import paper_output
 
-        out.print(paper_output(first.summary, second.summary))
+        out.print(paper_output(first.summary, second.summary, verbose=verbose))
         out.line()
-        out.print(verdict_line(runs, gate))
+        out.print(verdict_line(runs, gate, verbose=verbose))
         print_files(files)
     raise typer.Exit(exit_code(runs, gate))
 
@@ -110,7 +113,7 @@ def _print_notes(source: str, settings: Sequence[str], *, twin: bool) -> None:
 
 
 def _print_unfinished_paper(
-    runs: Sequence[RunOutcome], gate: GateOptions, *, as_json: bool
+    runs: Sequence[RunOutcome], gate: GateOptions, *, as_json: bool, verbose: bool
 ) -> None:
     """Print the runs so far. Table II and the figures need both runs in full."""
     summaries = {
@@ -123,7 +126,7 @@ def _print_unfinished_paper(
     for name, summary in summaries.items():
         from decmesh.text.run_output import run_output
 
-        out.print(run_output(summary, name.capitalize()))
+        out.print(run_output(summary, name.capitalize(), verbose=verbose))
         out.line()
     if runs:
-        out.print(verdict_line(runs, gate, stopped=True))
+        out.print(verdict_line(runs, gate, stopped=True, verbose=verbose))

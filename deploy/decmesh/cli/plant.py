@@ -35,7 +35,7 @@ from decmesh.cli.options.run_shortcuts import (
 from decmesh.cli.options.strict import AllowOption, GateOptions, StrictOption
 from decmesh.cli.recorded_run import run_and_record
 from decmesh.cli.run import ReportOption, zenoh_options
-from decmesh.cli.run_printing import run_and_print
+from decmesh.cli.run_printing import VerboseOption, run_and_print
 from decmesh.cli.run_verdict import exit_code, with_junit
 from decmesh.cli.scenarios import complete_name
 from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log
@@ -116,6 +116,7 @@ def plant(
     progress: ProgressOption = False,
     by_hand: ByHandOption = False,
     lifeline: LifelineOption = False,
+    verbose: VerboseOption = False,
 ) -> None:
     """Start the plant, which simulates the body once every joint has a board.
 
@@ -150,7 +151,9 @@ def plant(
         launch = partial(run_and_record, resolved, twin=False, by_hand=True, label=resolved.name)
         launch = partial(launch, plant_options=options, placement=placement)
         launch = partial(with_junit, partial(launch, gate=gate), gate)
-        outcome = run_and_print(launch, folder, gate=gate, as_json=as_json, report=report)
+        outcome = run_and_print(
+            launch, folder, gate=gate, as_json=as_json, report=report, verbose=verbose
+        )
         raise typer.Exit(exit_code([outcome], gate))
 
 

@@ -26,7 +26,7 @@ from decmesh.cli.options.run_shortcuts import (
 from decmesh.cli.options.strict import AllowOption, GateOptions, StrictOption
 from decmesh.cli.recorded_run import RunOutcome, StopCommandError, run_and_record
 from decmesh.cli.run_page import run_page
-from decmesh.cli.run_printing import run_and_print
+from decmesh.cli.run_printing import VerboseOption, run_and_print
 from decmesh.cli.run_verdict import exit_code, with_junit
 from decmesh.cli.scenarios import OptionalScenarioArgument, named_scenario
 from decmesh.cli.terminal import (
@@ -160,6 +160,7 @@ def run(
     gdb: GdbOption = None,
     rate: RateOption = None,
     realtime_priority: PriorityOption = False,
+    verbose: VerboseOption = False,
 ) -> None:
     """Run a scenario, as separate processes over Zenoh or in a single process.
 
@@ -190,7 +191,9 @@ def run(
     launch = partial(run_and_record, resolved, label=resolved.name, twin=twin, by_hand=by_hand)
     launch = partial(launch, namespaces=namespaces, cable_losses=losses, plant_options=options)
     launch = partial(with_junit, partial(launch, gdb=target, gate=gate), gate)
-    run_once = partial(run_and_print, launch, gate=gate, as_json=as_json, report=report)
+    run_once = partial(
+        run_and_print, launch, gate=gate, as_json=as_json, report=report, verbose=verbose
+    )
     outcome = _run_with_page(run_once, folder) if live else run_once(folder)
     raise typer.Exit(exit_code([outcome], gate))
 

@@ -6,7 +6,9 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Annotated
+
+import typer
 
 from decmesh.cli.options.strict import GateOptions
 from decmesh.cli.recorded_run import OnSummary, RunOutcome
@@ -24,6 +26,13 @@ from protocol.process.streams import OutputError
 if TYPE_CHECKING:
     from decmesh.metrics.results import FinishedRun
 
+VerboseOption = Annotated[
+    bool,
+    typer.Option(
+        "--verbose", help="Print all figures: percentiles, wall-clock times, messages and bytes."
+    ),
+]
+
 
 def run_and_print(
     launch: Callable[[Path, OnSummary], RunOutcome],
@@ -32,13 +41,14 @@ def run_and_print(
     gate: GateOptions,
     as_json: bool,
     report: bool,
+    verbose: bool = False,
 ) -> RunOutcome:
     """Run, print the result and optionally write the report. Raises `StoppedError`."""
     errors: list[OutputError] = []
 
     def print_early(finished: "FinishedRun") -> None:
         try:
-            _print_figures(finished, as_json=as_json)
+            _print_figures(finished, as_json=as_json, verbose=verbose)
             sys.stdout.flush()
         except OutputError as error:  # The recording is written first.
             errors.append(error)
@@ -50,11 +60,13 @@ def run_and_print(
     if outcome.stop is not None:
         if report:
             log(f"a stopped run gets no report; write it with decmesh report {folder}")
-        print_stopped([outcome], partial(_print_result, outcome, gate, as_json=as_json))
+        print_stopped(
+            [outcome], partial(_print_result, outcome, gate, as_json=as_json, verbose=verbose)
+        )
         raise outcome.stop
     if report:  # It precedes the verdict, because a failure changes the exit code.
         outcome = _with_report(outcome, folder, as_json=as_json)
-    _print_verdict(outcome, gate, as_json=as_json)
+    _print_verdict(outcome, gate, as_json=as_json, verbose=verbose)
     if not as_json:
         if folder / MCAP in outcome.files and _can_explain(outcome.finished):
             argument = f"./{folder}" if str(folder).startswith("-") else str(folder)
@@ -98,25 +110,25 @@ def print_stopped(runs: Sequence[RunOutcome], print_results: Callable[[], None])
             log(str(path) if outcome.stop is None else f"{path}: partial run saved")
 
 
-def _print_result(outcome: RunOutcome, gate: GateOptions, *, as_json: bool) -> None:
-    _print_figures(outcome.finished, as_json=as_json)
-    _print_verdict(outcome, gate, as_json=as_json)
+def _print_result(outcome: RunOutcome, gate: GateOptions, *, as_json: bool, verbose: bool) -> None:
+    _print_figures(outcome.finished, as_json=as_json, verbose=verbose)
+    _print_verdict(outcome, gate, as_json=as_json, verbose=verbose)
 
 
-def _print_figures(finished: "FinishedRun", *, as_json: bool) -> None:
+def _print_figures(finished: "FinishedRun", *, as_json: bool, verbose: bool) -> None:
     if as_json:
         print_losses(finished)
         return
     from decmesh.text.run_output import run_output
 
-    out.print(run_output(finished.summary))
+    out.print(run_output(finished.summary, verbose=verbose))
 
 
-def _print_verdict(outcome: RunOutcome, gate: GateOptions, *, as_json: bool) -> None:
+def _print_verdict(outcome: RunOutcome, gate: GateOptions, *, as_json: bool, verbose: bool) -> None:
     if as_json:
         print_json(outcome.finished.summary)
     else:
-        out.print(verdict_line([outcome], gate))
+        out.print(verdict_line([outcome], gate, verbose=verbose))
 
 
 def print_losses(*runs: "FinishedRun") -> None:

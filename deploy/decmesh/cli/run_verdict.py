@@ -33,7 +33,11 @@ def exit_code(runs: Sequence[RunOutcome], options: GateOptions) -> int:
 
 
 def verdict_line(
-    runs: Sequence[RunOutcome], options: GateOptions, *, stopped: bool = False
+    runs: Sequence[RunOutcome],
+    options: GateOptions,
+    *,
+    stopped: bool = False,
+    verbose: bool = False,
 ) -> "Table":
     """Render the one verdict on the runs of a command. A `stopped` command may lack a run."""
     from decmesh.metrics.judging.judgement import judge
@@ -45,7 +49,8 @@ def verdict_line(
         judgement = judge(STOPPED, ())
     needs_hint = judgement.reasons and not stopped and exit_code(runs, options) == ExitCode.OK
     hint = _gate_hint(judgement, options) if needs_hint else ""
-    return verdict_output([run.finished.summary for run in runs], judgement.reasons, hint)
+    summaries = [run.finished.summary for run in runs]
+    return verdict_output(summaries, judgement.reasons, hint, verbose=verbose)
 
 
 def with_junit(

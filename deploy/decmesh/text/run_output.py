@@ -15,14 +15,16 @@ from decmesh.text.realtime_table import realtime_table
 from decmesh.text.table_ii import report
 
 
-def run_output(run: Summary, title: str = "Result") -> Group:
+def run_output(run: Summary, title: str = "Result", *, verbose: bool = False) -> Group:
     """Render the result of a run, followed by its timing table in realtime mode."""
     if run["realtime"] is None:
         return Group(overview(run, title))
     return Group(overview(run, title), "", realtime_table(run["realtime"]))
 
 
-def verdict_output(runs: Sequence[Summary], reasons: Sequence[Reason], hint: str = "") -> Table:
+def verdict_output(
+    runs: Sequence[Summary], reasons: Sequence[Reason], hint: str = "", *, verbose: bool = False
+) -> Table:
     """Render the line `Verdict` for the runs of one scenario, from the reasons that count."""
     warnings = (RunVerdict(**entry) for run in runs for entry in run["verdicts"])
     text = verdict_text(reasons, warnings, len(runs[0]["requirements"]))
@@ -31,12 +33,12 @@ def verdict_output(runs: Sequence[Summary], reasons: Sequence[Reason], hint: str
     return grid
 
 
-def paper_output(original: Summary, distributed: Summary) -> Group:
+def paper_output(original: Summary, distributed: Summary, *, verbose: bool = False) -> Group:
     """Render the results of both controllers, followed by Table II."""
     return Group(
-        run_output(original, "Original"),
+        run_output(original, "Original", verbose=verbose),
         "",
-        run_output(distributed, "Distributed"),
+        run_output(distributed, "Distributed", verbose=verbose),
         "",
         report(original, distributed),
     )
