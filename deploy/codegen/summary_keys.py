@@ -5,6 +5,7 @@ from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirement_result import Comparison
 from decmesh.metrics.network.bus import BusLinkSummary, BusSummary
 from decmesh.metrics.network.consensus_summary import LatencySummary, LeaderSummary
+from decmesh.metrics.network.failover import FailoverSummary
 from decmesh.metrics.network.heals import HealTiming
 from decmesh.metrics.network.plugs import PlugTiming
 from decmesh.metrics.network.realtime_summary import BoardKeys, HostKeys, RealtimeKeys
@@ -40,7 +41,7 @@ PARTS: dict[str, type] = {
     "realtime.boards.knee": BoardKeys,
 }
 """Type of the object at each path. TS and knee stand for any variable and any joint."""
-MERGED: dict[type, tuple[type, ...]] = {Elections: (LatencySummary, LeaderSummary)}
+MERGED: dict[type, tuple[type, ...]] = {Elections: (LatencySummary, LeaderSummary, FailoverSummary)}
 """Types whose object also has the keys of others."""
 
 

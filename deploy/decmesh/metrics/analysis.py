@@ -110,8 +110,15 @@ class RunAnalysis(RunMetrics):
     @property
     def next_leader_tick(self) -> int | None:
         """The correct decision in the follow-up that ends the run's last failed elections."""
+        return self._of_this_leg(self.follow_up.next_leader_ticks if self.follow_up else ())
+
+    @property
+    def failover_end_tick(self) -> int | None:
+        """The tick of the follow-up in which the run's last fail-over ends."""
+        return self._of_this_leg(self.follow_up.failover_end_ticks if self.follow_up else ())
+
+    def _of_this_leg(self, ticks: tuple[int | None, ...]) -> int | None:
         legs = (self.whole or self).legs.values() or [self]
-        ticks = self.follow_up.next_leader_ticks if self.follow_up else ()
         return next((tick for leg, tick in zip(legs, ticks, strict=False) if leg is self), None)
 
     @cached_property

@@ -17,6 +17,7 @@ import numpy as np
 from decmesh.metrics.injected.fault_free import without_faults
 from decmesh.metrics.network.bus import BusSummary
 from decmesh.metrics.network.consensus_summary import LatencySummary
+from decmesh.metrics.network.failover import first_open_loss
 from decmesh.metrics.network.latency import Distribution
 from decmesh.metrics.network.plugs import PlugTiming
 from decmesh.metrics.posture.holders import holder_error_deg
@@ -40,6 +41,7 @@ from protocol.robot.states import State
 STANDING_FROM_S = 2.0
 """The time by which the paper's body has risen. Later samples count as standing."""
 RANKS = ("p50", "p99", "max")
+FAILOVER = "failover_ms"
 COVERED_BY = {
     side + pattern.format(rank): side + count
     for side in ("", "left_", "right_")
@@ -147,7 +149,8 @@ def lower_bounds(run: RunMetrics) -> list[str] | None:
     if run.leader_summary is None:
         return None
     bounds = run.leader_summary.time_to_leader_lower_bound or {}
-    return [f"leader_{rank}_ms" for rank, is_bound in bounds.items() if is_bound]
+    names = [f"leader_{rank}_ms" for rank, is_bound in bounds.items() if is_bound]
+    return names if first_open_loss(run.failovers) is None else [*names, FAILOVER]
 
 
 def _overshoot_deg(run: RunMetrics) -> float | None:
@@ -420,6 +423,11 @@ LATENCY_MEASURES = {
     "recovery_ms": Measure(
         "Longest time from a heal or plug to the next correct election; None if one had none.",
         _recovery_ms,
+    ),
+    FAILOVER: Measure(
+        "Longest time from the loss of the enabled board until exactly one running board is"
+        " enabled; 0 without such a loss.",
+        lambda run: summary.failover_ms if (summary := run.failover_summary) else None,
     ),
 }
 """Consensus rounds, latency in simulated time, and traffic. All are None without elections."""

@@ -23,6 +23,7 @@ from decmesh.metrics.network.consensus_summary import (
 )
 from decmesh.metrics.network.election_faults import ElectionFailures, election_failures
 from decmesh.metrics.network.election_latency import ElectionLatency, election_latency
+from decmesh.metrics.network.failover import Failover, FailoverSummary, failover_summary, failovers
 from decmesh.metrics.network.heals import HealTiming, heal_timings, slower_heals
 from decmesh.metrics.network.latency import Distribution, decisions_ns, spread
 from decmesh.metrics.network.link_counts import LinkCounts, counts
@@ -316,6 +317,23 @@ class RunMetrics:
     def leader_summary(self) -> LeaderSummary | None:
         """The percentiles of `time_to_leader`."""
         return None if self.time_to_leader is None else leader_summary(self.time_to_leader)
+
+    @cached_property
+    def failovers(self) -> list[Failover]:
+        """The losses of an enabled board; empty without elections, and with two legs."""
+        scenario = self.trajectory.scenario
+        elects = scenario.election.enabled and not scenario.has_two_legs
+        return failovers(self.trajectory) if elects else []
+
+    @property
+    def failover_summary(self) -> FailoverSummary | None:
+        """The longest of the `failovers`."""
+        return None if self.epochs is None else failover_summary(self.trajectory, self.failovers)
+
+    @property
+    def failover_end_tick(self) -> int | None:
+        """The end of a fail-over that outlasts the run. Only a follow-up provides it."""
+        return None
 
     @cached_property
     def decisions_ns(self) -> Floats | None:

@@ -217,7 +217,12 @@ def _reason_objects(reasons: Iterable[Reason]) -> list[dict[str, Any]]:
 
 def consensus_keys(metrics: RunMetrics) -> dict[str, Any] | None:
     """Return the summary's `consensus`; None if elections are disabled."""
-    groups = metrics.elections, metrics.latency_summary, metrics.leader_summary
+    groups = (
+        metrics.elections,
+        metrics.latency_summary,
+        metrics.leader_summary,
+        metrics.failover_summary,
+    )
     keys = {key: value for group in groups if group for key, value in group._asdict().items()}
     return keys or None
 

@@ -14,11 +14,11 @@ from plant_server.session.record import NATURAL_ENDINGS
 
 
 class Doubt(NamedTuple):
-    """An objection to the requirements on one measure, or on all."""
+    """An objection to the requirements on some measures, or on all."""
 
     category: Category
     objection: str
-    measure: str | None = None
+    measures: tuple[str, ...] = ()
 
 
 NO_OUTAGE = "a requested outage never happened"
@@ -26,12 +26,18 @@ DOUBTS = {
     "substituted-board": Doubt(Category.UNCONFIRMED, "the scenario's own code did not run"),
     "board-death": Doubt(Category.UNCONFIRMED, "a board died"),
     "controller-fault": Doubt(Category.UNCONFIRMED, "a board's code failed"),
-    "no-outage": Doubt(Category.UNCONFIRMED, NO_OUTAGE, "recovery_ms"),
-    "no-left-outage": Doubt(Category.UNCONFIRMED, NO_OUTAGE, "left_recovery_ms"),
-    "no-right-outage": Doubt(Category.UNCONFIRMED, NO_OUTAGE, "right_recovery_ms"),
+    "no-outage": Doubt(Category.UNCONFIRMED, NO_OUTAGE, ("recovery_ms", "failover_ms")),
+    "no-left-outage": Doubt(
+        Category.UNCONFIRMED, NO_OUTAGE, ("left_recovery_ms", "left_failover_ms")
+    ),
+    "no-right-outage": Doubt(
+        Category.UNCONFIRMED, NO_OUTAGE, ("right_recovery_ms", "right_failover_ms")
+    ),
     "no-end": Doubt(Category.UNFINISHED, "the run did not reach its end"),
     "no-start": Doubt(Category.UNFINISHED, "the time range omits the start of the run"),
-    "later-fall": Doubt(Category.LATER_FAILURE, "the body falls after the end of the run", "fell"),
+    "later-fall": Doubt(
+        Category.LATER_FAILURE, "the body falls after the end of the run", ("fell",)
+    ),
 }
 """The doubts by their stored names, the most serious first."""
 
@@ -60,9 +66,9 @@ def run_doubts(
 
 def with_doubts(result: RequirementResult, names: Collection[str]) -> RequirementResult:
     """Add the most serious doubt that concerns a result, if there is one."""
-    for name, (category, objection, measure) in DOUBTS.items():
+    for name, (category, objection, measures) in DOUBTS.items():
         # The rest of an unfinished run could also have undone a violation.
         is_open = result.met or category is Category.UNFINISHED
-        if name in names and is_open and measure in (None, result.measure):
+        if name in names and is_open and (not measures or result.measure in measures):
             return result.doubted(category, objection)
     return result

@@ -9,7 +9,7 @@ in-process, so a test lets their processes run on instead.
 3. With two legs, a motor or board that is lost for good is also followed until `TWO_LEGS_S` after
    its loss, because the other leg delays the fall.
 4. A load-bearing joint that ends at its torque limit is followed for `TAIL_S`.
-5. So is a run whose last election failed, to find its next leader.
+5. So is a run whose last election failed or whose leader is lost, to find its next leader.
 6. In a test, every run is followed for at least `FOLLOW_UP_S`, because it may fail without a fault.
    If a fault begins after the last election, the requirements on elections cover that time too.
 """
@@ -28,6 +28,7 @@ from decmesh.metrics.injected.event_timeline import (
 )
 from decmesh.metrics.injected.faults import Fault, outages
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict, VerdictKind
+from decmesh.metrics.network.failover import first_open_loss
 from decmesh.metrics.posture.loose_joints import joints_at_limit
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import queued_at_end
@@ -75,6 +76,8 @@ class FollowUp(Struct, frozen=True):
     """The warnings about faults that had no effect in the run, but acted after its end."""
     next_leader_ticks: tuple[Annotated[int, Meta(ge=0, le=2**53)] | None, ...] = ()
     """Per leg, the correct decision that ends the run's last failed elections, if there is one."""
+    failover_end_ticks: tuple[Annotated[int, Meta(ge=0, le=2**53)] | None, ...] = ()
+    """Per leg, the end of a fail-over that outlasts the run, if it has one."""
     election_values: dict[str, float | None] | UnsetType = UNSET
     """Only in a test with a fault after the last election: the longer run's required measures."""
 
@@ -184,9 +187,11 @@ def last_open_epoch(leg: RunMetrics) -> int | None:
 
 
 def awaits_leader(metrics: RunMetrics) -> bool:
-    """Return whether only a follow-up can show the time to leader of the last epochs."""
+    """Return whether only a follow-up can show the last time to leader or fail-over."""
     legs = metrics.legs.values() or [metrics]
-    return can_continue(metrics) and any(last_open_epoch(leg) is not None for leg in legs)
+    return can_continue(metrics) and any(
+        last_open_epoch(leg) is not None or first_open_loss(leg.failovers) for leg in legs
+    )
 
 
 def can_continue(metrics: RunMetrics) -> bool:

@@ -15,6 +15,7 @@ from decmesh.metrics.judging.follow_up import FollowUp, is_built_in, last_open_e
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict
 from decmesh.metrics.judging.late_elections import election_values
 from decmesh.metrics.judging.verdicts import verdicts
+from decmesh.metrics.network.failover import first_open_loss
 from decmesh.metrics.network.time_to_leader import correct_decisions
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import continuation, streamed
@@ -84,12 +85,13 @@ def _simulate(
         return FollowUp(0.0, obstacle=one_line(str(error)))
     end_tick = longer.collapse.tick if longer.collapse else longer.trajectory.end_tick
     simulated_s = round(max(end_tick - run.end_tick, 0) * run.tick_s, 9)
-    legs = (each.legs.values() or [each] for each in (metrics, longer))
+    legs = [each.legs.values() or [each] for each in (metrics, longer)]
     return FollowUp(
         simulated_s,
         tuple(problems),
         withdrawn=() if known is None else _withdrawn(metrics, longer),
         next_leader_ticks=tuple(map(_next_leader_tick, *legs)),
+        failover_end_ticks=tuple(map(_failover_end_tick, *legs)),
         election_values=(is_test and election_values(metrics, longer)) or UNSET,
     )
 
@@ -100,6 +102,12 @@ def _next_leader_tick(own: RunMetrics, longer: RunMetrics) -> int | None:
     decisions = correct_decisions(longer.trajectory, longer.epochs)
     later = decisions[decisions >= epoch * own.trajectory.scenario.election.period_ticks]
     return int(later[0]) if len(later) else None
+
+
+def _failover_end_tick(own: RunMetrics, longer: RunMetrics) -> int | None:
+    if (loss := first_open_loss(own.failovers)) is None:
+        return None
+    return next((each.leader_tick for each in longer.failovers if each.tick >= loss.tick), None)
 
 
 def _withdrawn(own: RunMetrics, longer: RunMetrics) -> tuple[str, ...]:

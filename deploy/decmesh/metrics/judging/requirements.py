@@ -4,7 +4,8 @@ Leaving failures out must not help to meet a requirement. An undefined value vio
 percentile over elections, each election without a result ranks as infinite. The recovery time is
 undefined if the network does not work at the end. Otherwise a run without a heal or plug has
 nothing to recover from, so it is 0. All values of a diverged run are undefined.
-The follow-up gives the time to leader of the epochs that the run leaves without one.
+The follow-up gives the time to leader of the epochs that the run leaves without one, and the end
+of a fail-over. A fail-over without an end violates every requirement on it.
 
 A requirement that is met is still inconclusive if the run does not confirm it; see `doubts`.
 """
@@ -22,6 +23,7 @@ from decmesh.metrics.judging.lasting_faults import electing_outages, has_lasting
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.measures import (
     BUS_MEASURES,
+    FAILOVER,
     FURTHER_MEASURES,
     MCU_MEASURES,
     RANKS,
@@ -37,6 +39,7 @@ from decmesh.metrics.measures import (
 )
 from decmesh.metrics.network.consensus_summary import counted_percentiles
 from decmesh.metrics.network.election_latency import ticks_to_ms
+from decmesh.metrics.network.failover import failover_summary
 from decmesh.metrics.posture.indices import split_side
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.requirements import Requirement, exact_number, parse_requirement
@@ -56,6 +59,8 @@ RANKED = {
     for rank in RANKS
 }
 """The family and rank of each measure in which a requirement ranks failures as infinite."""
+AWAIT_LEADER = frozenset({FAILOVER, *(f"leader_{rank}_ms" for rank in RANKS)})
+"""The measures that only a leader after the end of the run may complete."""
 RECOVERY = "recovery_ms"
 """The only measure that exists only after a fault."""
 
@@ -156,6 +161,8 @@ def required_value(run: RunMetrics, name: str) -> float | None:
     legs, planar = legs_of(run, name)
     if legs:
         return worse_value(planar, [required_value(leg, planar) for leg in legs])
+    if name == FAILOVER:
+        return _failover_ms(run)
     if name not in RANKED:
         return measure(run, name)
     family, rank = RANKED[name]
@@ -165,15 +172,18 @@ def required_value(run: RunMetrics, name: str) -> float | None:
 
 def judged(requirement: Requirement, value: float | None) -> RequirementResult:
     """Compare a value with a requirement."""
-    met, infinite = requirement.is_met_by(value), value is not None and isinf(value)
+    name, infinite = split_side(requirement.measure)[1], value is not None and isinf(value)
+    met = requirement.is_met_by(value) and not (infinite and name == FAILOVER)
     message = (
         f"{requirement} is {'met' if met else 'violated'}: the value is"
         f" {value_text(requirement, value)}"
     )
     if value is None and is_recovery(requirement.measure):
         message += " (no correct election confirmed a recovery before the end)"
-    if infinite:
-        message += f", because of {INFINITE_BECAUSE[RANKED[split_side(requirement.measure)[1]][0]]}"
+    if infinite and name == FAILOVER:
+        message += ", because no leader followed the loss of the enabled board"
+    elif infinite:
+        message += f", because of {INFINITE_BECAUSE[RANKED[name][0]]}"
     return RequirementResult(str(requirement), *requirement, value, infinite, met, message)
 
 
@@ -225,11 +235,11 @@ def awaits_repair(run: RunMetrics, name: str) -> bool:
 
 
 def leader_wait_s(run: RunMetrics) -> float:
-    """Return the largest limit on a time to leader that the run has not yet shown or exceeded."""
+    """Return the largest limit on a wait for a leader that the run has not shown or exceeded."""
     limits_ms = [0.0]
     for requirement in map(parse_requirement, run.trajectory.scenario.requirements):
         name = requirement.measure
-        if RANKED.get(split_side(name)[1], ("",))[0] == "leader":
+        if split_side(name)[1] in AWAIT_LEADER:
             legs, planar = legs_of(run, name)
             is_open = any(planar in (lower_bounds(leg) or ()) for leg in legs or [run])
             if is_open and (measure(run, name) or 0.0) <= requirement.limit:
@@ -242,6 +252,16 @@ def _second_run_value(run: RunMetrics, name: str) -> float | None:
         return None if run.trajectory.start_tick else measure(run, name)
     except ScenarioError:  # This machine cannot simulate the recorded scenario.
         return None
+
+
+def _failover_ms(run: RunMetrics) -> float | None:
+    if (summary := run.failover_summary) is None:
+        return None
+    if not summary.failover_lower_bound:
+        return summary.failover_ms
+    if (end_tick := run.failover_end_tick) is None:
+        return inf
+    return failover_summary(run.trajectory, run.failovers, end_tick).failover_ms
 
 
 def _recovery_ms(run: RunMetrics) -> float | None:

@@ -16,7 +16,7 @@ from decmesh.metrics.judging.requirements import (
     required_value,
     value_text,
 )
-from decmesh.metrics.measures import COVERED_BY
+from decmesh.metrics.measures import COVERED_BY, FAILOVER
 from decmesh.metrics.posture.indices import split_side
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.requirements import Requirement, parse_requirement
@@ -53,8 +53,8 @@ class RequirementTally(NamedTuple):
 def ranked_values(run: RunMetrics, row: dict[str, Any]) -> dict[str, float | None]:
     """Return the values that requirements see in place of the measures.
 
-    In a percentile, None is infinite. The recovery times are always included. A row without them
-    is from an earlier release, and does not show whether a fault outlasted its run.
+    In a percentile or a fail-over, None is infinite. The recovery times are always included. A row
+    without them is from an earlier release, and does not show whether a fault outlasted its run.
     """
     values = {name: required_value(run, name) for name in row if _is_ranked(name)}
     changed = {
@@ -138,7 +138,7 @@ def _tally(results: Sequence[RequirementResult]) -> RequirementTally:
 
 
 def _is_ranked(name: str) -> bool:
-    return split_side(name)[1] in RANKED
+    return split_side(name)[1] in (FAILOVER, *RANKED)
 
 
 def _stored_value(row: dict[str, Any], name: str) -> float | None:

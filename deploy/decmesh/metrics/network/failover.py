@@ -1,0 +1,79 @@
+"""Fail-over: from the loss of an enabled board until exactly one running board is enabled.
+
+A board runs while its frames report a state in which it drives its joint. It is lost in the first
+tick without such a frame: after an unplug, a death, a fault, a safe state or, in realtime, an
+expired torque. A board that a cut disables still runs, so a cut is no loss. If no single leader
+follows a loss, the time to the end of the run is a lower bound.
+"""
+
+from typing import NamedTuple
+
+import numpy as np
+
+from decmesh.metrics.network.election_latency import ticks_to_ms
+from decmesh.recording.trajectory import Trajectory
+from protocol.robot.states import DRIVING
+
+_IS_DRIVING = np.isin(np.arange(256), DRIVING)
+
+
+class Failover(NamedTuple):
+    """The loss of an enabled board."""
+
+    board: int
+    tick: int
+    """The first tick in which the board did not run."""
+    leader_tick: int | None
+    """The first tick from then on with exactly one leader; None if the run has none."""
+
+
+class FailoverSummary(NamedTuple):
+    """The fail-over of a run."""
+
+    failover_ms: float
+    """Longest simulated time from the loss of an enabled board until exactly one running board was
+    enabled; 0 without such a loss. If none was, the time to the end of the run."""
+    failover_lower_bound: bool
+    """Whether no leader followed a loss, so that a longer run could raise `failover_ms`."""
+    failover_losses: int
+    """Number of times that an enabled board was lost."""
+
+
+def failovers(run: Trajectory) -> list[Failover]:
+    """Return the losses of enabled boards in a planar run or a leg, in the order of time."""
+    ended: list[Failover] = []
+    waiting: list[Failover] = []
+    last = np.zeros((1, len(run.joints)), bool)
+    for part in run.blocks():
+        running = _IS_DRIVING.take(part.state, mode="clip")
+        leading = np.vstack([last, running & (part.enabled > 0)])
+        rows, boards = np.nonzero(leading[:-1] & ~running)
+        waiting += (
+            Failover(board, part.start_tick + row, None)
+            for row, board in zip(rows.tolist(), boards.tolist(), strict=True)
+        )
+        if waiting:
+            led = part.start_tick + np.flatnonzero(leading[1:].sum(axis=1) == 1)
+            places = np.searchsorted(led, [loss.tick for loss in waiting])
+            ends = led[places[places < len(led)]].tolist()
+            ended += (
+                loss._replace(leader_tick=end) for loss, end in zip(waiting, ends, strict=False)
+            )
+            waiting = waiting[len(ends) :]
+        last = leading[-1:]
+    return ended + waiting
+
+
+def failover_summary(
+    run: Trajectory, losses: list[Failover], end_tick: int | None = None
+) -> FailoverSummary:
+    """Summarise losses. Those without a leader last until `end_tick`; default: the run's end."""
+    end_tick = run.end_tick if end_tick is None else end_tick
+    ticks = [(end_tick if led is None else led) - tick for _, tick, led in losses]
+    longest_ms = float(ticks_to_ms(run.scenario, np.array([max(ticks, default=0)]))[0])
+    return FailoverSummary(longest_ms, first_open_loss(losses) is not None, len(losses))
+
+
+def first_open_loss(losses: list[Failover]) -> Failover | None:
+    """Return the first loss that no leader followed."""
+    return next((loss for loss in losses if loss.leader_tick is None), None)
