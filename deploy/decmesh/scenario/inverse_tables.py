@@ -55,8 +55,7 @@ def scenario_tables(scenario: Scenario) -> Table:
     if scenario.body is not None:
         tables["run"].pop("engine")  # Two legs imply it.
         tables |= two_leg_tables(scenario.body, tables["board"], tick_ms)
-        if not scenario.measures_roll:
-            tables["body"]["rules"] = scenario.leg_rules
+        tables["body"]["rules"] = scenario.leg_rules
     return {key: value for key, value in tables.items() if value}
 
 
