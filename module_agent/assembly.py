@@ -27,7 +27,7 @@ from module_agent.firmware.election.protocols import PROTOCOLS
 from module_agent.firmware.election.quorum import Quorum
 from module_agent.firmware.election.rounded_rule import RoundedRule
 from module_agent.firmware.election.wireless_consensus import AirElection
-from module_agent.firmware.failsafe.sensor_trust import SensorSelector
+from module_agent.firmware.failsafe.sensor_trust import RateCheck, SensorSelector
 from module_agent.firmware.failsafe.view import ReconstructingView
 from module_agent.firmware.firmware import Firmware, LoadReport
 from module_agent.firmware.links.link_model import link_models
@@ -233,10 +233,19 @@ def _build_python_board(
 
 def _build_sensing(config: BoardConfig) -> Sensing:
     spec, tick_s, uneven = config.sensor_sheet, config.tick_s, not config.clock.even
-    selector = None
+    selector = holder_check = None
     if config.failsafe is not None:
         selector = SensorSelector(spec, tick_s, uneven=uneven, revised=config.failsafe.revised)
-    return Sensing(spec, tick_s=tick_s, has_imu=config.has_imu, uneven=uneven, selector=selector)
+    elif config.holder and config.third_rules:
+        holder_check = RateCheck(spec, tick_s, uneven=uneven)
+    return Sensing(
+        spec,
+        tick_s=tick_s,
+        has_imu=config.has_imu,
+        uneven=uneven,
+        selector=selector,
+        holder_check=holder_check,
+    )
 
 
 def _build_view(config: BoardConfig, translator: SlotTranslator | None) -> BodyView:

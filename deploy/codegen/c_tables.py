@@ -109,6 +109,8 @@ def _line(name: str, text: str) -> str:
     """Indent the declaration of a name, and make it conditional if only some builds have it."""
     if name == "neighbour_timeout_ticks":
         return f"#if NEIGHBOUR_TIMEOUT\n    {text}\n#endif"
+    if name == "failsafe_rules":
+        return f"#if THIRD_RULES\n    {text}\n#endif"
     if name.startswith(SIDEWAYS_PREFIXES):
         return f"#if SIDEWAYS_BALANCE\n    {text}\n#endif"
     return f"#if SPARE_LINKS\n    {text}\n#endif" if name in SPARE_LINK_NAMES else f"    {text}"

@@ -1,5 +1,6 @@
 #include "failsafe.h"
 
+#define ALERT_S 5.0
 #define SUBSTITUTED_TICKS_MIN 20
 #define RECEIPT_TICKS 3
 #define SAG_RAD_MAX 0.3
@@ -139,8 +140,17 @@ state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample,
   if (view->revised && failsafe->transfer_due && (sample == NULL || !sample->felt))
     failsafe->substituted_ticks = SUBSTITUTED_TICKS_MIN;
   bool substituted = failsafe->substituted_ticks == SUBSTITUTED_TICKS_MIN;
-  if (tick > 0 && (failsafe->transfer_due || holds || substituted))
+  bool has_fault = tick > 0 && (failsafe->transfer_due || holds || substituted);
+  if (has_fault)
     failsafe->alert = view->revised;
+#if THIRD_RULES
+  if (has_fault) {
+    failsafe->calm_s = 0.0;
+  } else if (failsafe->alert && failsafe->file->failsafe_rules >= 3) {
+    failsafe->calm_s += view->tick_s;
+    failsafe->alert = failsafe->calm_s < ALERT_S;
+  }
+#endif
   if (sample == NULL) {
     failsafe->observes = false;
     failsafe->torque_nm = 0.0;
@@ -192,7 +202,12 @@ static double guard_nm(failsafe_t *failsafe, const servo_input_t *input, double 
   if (file->failsafe_guard_gain == 0.0 || !failsafe->observes)
     return 0.0;
   double capture_m = observer_capture_point_m(&failsafe->observer, carried);
-  failsafe->alert |= input->tick > 0 && is_near_edge(file, capture_m);
+  bool near_edge = input->tick > 0 && is_near_edge(file, capture_m);
+  failsafe->alert |= near_edge;
+#if THIRD_RULES
+  if (near_edge)
+    failsafe->calm_s = 0.0;
+#endif
   if (!failsafe->alert)
     return 0.0;
   double excess = excess_m(file, capture_m, reference_rad * carried->y_m);

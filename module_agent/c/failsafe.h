@@ -31,6 +31,9 @@ typedef struct {
   int substituted_ticks;
   int64_t complete_tick; /* of the newest complete sample, as of the previous tick */
   double torque_nm;
+#if THIRD_RULES
+  double calm_s; /* the time for which an alert board has seen no sign of a fault */
+#endif
 #if CUSTOM_PARTS
   bool custom_gets_gains; /* The custom controller is in C, whose input has the scenario's gains. */
 #endif

@@ -68,6 +68,9 @@ static void enrol(void) {
 #if NEIGHBOUR_TIMEOUT
     features |= (file.neighbour_timeout_ticks != 0) << 8;
 #endif
+#if THIRD_RULES
+    features |= (file.failsafe_rules >= 3) << 9;
+#endif
     write_array(&to, 12 + (features != 0));
     write_int(&to, WIRE_VERSION);
     write_text(&to, file.rig);

@@ -42,6 +42,12 @@ double filtered_rate(rate_check_t *check, angle_t joint, bool consecutive, bool 
   return joint.rad_s;
 }
 
+#if THIRD_RULES
+double rate_without_jump(const rate_check_t *check, double rad_s, double last_rad_s) {
+  return fabs(rad_s - last_rad_s) > SPIKE_RAD_S + check->error_rad_s ? last_rad_s : rad_s;
+}
+#endif
+
 static bool is_suspect(const trust_t *trust) { return trust->good_ticks < trust->required_ticks; }
 
 /* The required run doubles whenever the sensor fails again soon. */

@@ -486,6 +486,9 @@ typedef struct {
 #if NEIGHBOUR_TIMEOUT
     int64_t neighbour_timeout_ticks;
 #endif
+#if THIRD_RULES
+    int64_t failsafe_rules;
+#endif
 } board_file_t;
 
 static const struct {
@@ -604,5 +607,8 @@ static const struct {
 #endif
 #if NEIGHBOUR_TIMEOUT
     {"neighbour_timeout_ticks", INTEGER, 0, offsetof(board_file_t, neighbour_timeout_ticks), true},
+#endif
+#if THIRD_RULES
+    {"failsafe_rules", INTEGER, 0, offsetof(board_file_t, failsafe_rules), true},
 #endif
 };

@@ -48,13 +48,12 @@ from protocol.robot.body_changes import (
 )
 from protocol.robot.bus import BusOrder
 from protocol.robot.events import (
+    DECLARATIONS,
     Admission,
-    BasicBoard,
     BoardFault,
     Departure,
     DepartureCause,
     Disturbance,
-    EarlierRules,
     EnergyLoss,
     Event,
     LinkCommand,
@@ -256,11 +255,10 @@ class Plant:
 
     def check_features(self, board: int, declared: int) -> FailsafeSettings:
         """Return a newly admitted board's failsafe settings; record if the scenario's differ."""
-        if self.config.body is not None and not any(board in leg for leg in LEGS):
-            return self.config.failsafe  # A holder follows the same rules in every mode.
-        failsafe = declared_failsafe(self.config.failsafe, declared)
+        holder = self.config.body is not None and not any(board in leg for leg in LEGS)
+        failsafe = declared_failsafe(self.config.failsafe, declared, holder=holder)
         if failsafe != self.config.failsafe:
-            self.events.append(EarlierRules(board) if failsafe.operational else BasicBoard(board))
+            self.events.append(DECLARATIONS[failsafe](board))
         return failsafe
 
     def remove(self, board: int, why: DepartureCause, *, midway: bool) -> None:

@@ -34,6 +34,7 @@ from protocol.robot.events import (
     Push,
     Ready,
     ReferenceChange,
+    SecondRules,
     SensorFault,
     Sides,
     SidewaysPush,
@@ -45,7 +46,7 @@ from protocol.robot.events import (
     Unplug,
     Wrench,
 )
-from protocol.robot.failsafe import BASIC_BOARD_NOTE, EARLIER_RULES_NOTE
+from protocol.robot.failsafe import BASIC_BOARD_NOTE, EARLIER_RULES_NOTE, SECOND_RULES_NOTE
 from protocol.robot.modules import PLACEHOLDER, Attach, ModuleRejection, decode_module
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import ALL, OK, SHIFTS
@@ -63,6 +64,7 @@ BoardEvent = (
     | Admission
     | BasicBoard
     | EarlierRules
+    | SecondRules
     | Departure
     | MidwayDeparture
     | EnergyLoss
@@ -87,6 +89,7 @@ FIXED_TEXTS: dict[type[BoardEvent], str] = {
     Ready: "start-up complete",
     BasicBoard: f"its board {BASIC_BOARD_NOTE}",
     EarlierRules: f"its board {EARLIER_RULES_NOTE}",
+    SecondRules: f"its board {SECOND_RULES_NOTE}",
     StaleTorque: "torque command expired; applying 0 N m",
     FreshTorque: "torque commands resumed",
 }
@@ -256,7 +259,9 @@ def _fault_text(event: SensorFault | MotorFault) -> str:
 
 def _board_text(event: BoardEvent) -> str:
     match event:
-        case Ready() | BasicBoard() | EarlierRules() | StaleTorque() | FreshTorque():
+        case (
+            Ready() | BasicBoard() | EarlierRules() | SecondRules() | StaleTorque() | FreshTorque()
+        ):
             description = FIXED_TEXTS[type(event)]
         case Admission(_, incarnation):
             description = f"admitted, incarnation {incarnation}"

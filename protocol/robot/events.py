@@ -26,6 +26,7 @@ from protocol.robot import sensors
 from protocol.robot.body_changes import BodyCommand, Refit, SegmentIndex, SegmentOrder
 from protocol.robot.bus import BusOrder
 from protocol.robot.decode_errors import decode_problem
+from protocol.robot.failsafe import BASIC, EARLIER, SECOND, FailsafeSettings
 from protocol.robot.hardware import BOARDS_MAX
 from protocol.robot.modules import Attach, ModuleRejection
 from protocol.robot.states import FaultCode
@@ -306,6 +307,12 @@ class EarlierRules(_Array, frozen=True, tag="earlier_rules"):
     board: Board
 
 
+class SecondRules(_Array, frozen=True, tag="second_rules"):
+    """A board that was just admitted follows version 2 of the fail-operational rules, not 3."""
+
+    board: Board
+
+
 DepartureCause = Annotated[
     Literal["unplugged", "died", "silent"],
     Meta(description="cause: the board was unplugged, exited or was evicted"),
@@ -395,8 +402,14 @@ Command = (
 """The events that scenarios and control clients may request."""
 Scheduled = Command | Ready
 """The events that can wait in the plant's command queue."""
-Declaration = BasicBoard | EarlierRules
+Declaration = BasicBoard | EarlierRules | SecondRules
 """The events that follow the admission of a board that lacks the scenario's failsafe settings."""
+DECLARATIONS: dict[FailsafeSettings, type[Declaration]] = {
+    BASIC: BasicBoard,
+    EARLIER: EarlierRules,
+    SECOND: SecondRules,
+}
+"""The event that records a board's failsafe settings where they differ from the scenario's."""
 BetweenTicks = Scheduled | Admission | Declaration | Departure
 Midway = MidwayDeparture | FrameWaived
 Consequence = (

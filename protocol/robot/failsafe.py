@@ -7,17 +7,20 @@ from msgspec import Struct
 from protocol.robot.added_keys import ADDED
 
 FailsafeMode = Literal["basic", "fail-operational"]
-Rules = Literal[1, 2]
+Rules = Literal[1, 2, 3]
 """The versions of the fail-operational rules. Version 1 is that of release 0.3.0."""
 FIRST_RULES: Final = 1
-CURRENT_RULES: Final = 2
+DEFAULT_RULES: Final = 2
+"""The version of a scenario that states none. It cannot change, because results depend on it."""
+LATEST_RULES: Final = 3
+"""The version that new scenario files state."""
 
 
 class FailsafeSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The `[failsafe]` table of a resolved scenario."""
 
     mode: FailsafeMode = "basic"
-    rules: Annotated[Rules, ADDED] = CURRENT_RULES
+    rules: Annotated[Rules, ADDED] = DEFAULT_RULES
     """Stored scenarios of earlier releases lack this key too, so a recording states its rules."""
 
     @property
@@ -29,9 +32,13 @@ class FailsafeSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 BASIC = FailsafeSettings()
 EARLIER = FailsafeSettings(mode="fail-operational", rules=FIRST_RULES)
 EARLIER_RULES_NOTE = "declares only version 1 of the fail-operational rules"
+SECOND = FailsafeSettings(mode="fail-operational", rules=2)
+SECOND_RULES_NOTE = "does not declare version 3 of the fail-operational rules and follows version 2"
 BASIC_BOARD_NOTE = "does not declare fail-operational mode and runs in basic mode"
 
 
 def fallback_note(declared: FailsafeSettings) -> str:
     """Describe a board that runs with these settings because it lacks those of its scenario."""
-    return EARLIER_RULES_NOTE if declared.operational else BASIC_BOARD_NOTE
+    if not declared.operational:
+        return BASIC_BOARD_NOTE
+    return EARLIER_RULES_NOTE if declared == EARLIER else SECOND_RULES_NOTE

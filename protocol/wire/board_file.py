@@ -217,9 +217,9 @@ class BoardFile(NamedTuple):
     failsafe_armature_kg_m2: Annotated[
         float, field("rotor inertia in the sway observer; grounded board only", unit="kg m²")
     ] = 0.0
-    failsafe_revised: Annotated[int, field("1: version 2 of the rules; 0: version 1")] = 0
+    failsafe_revised: Annotated[int, field("1: version 2 or later; 0: version 1")] = 0
     failsafe_guard_gain: Annotated[
-        float, field("gain of the balance guard; grounded board and version 2 only")
+        float, field("gain of the balance guard; grounded board only, from version 2")
     ] = 0.0
     grounded: Annotated[
         int, field("1: the joint stands on a foot; board 0 always does, and omits this key")
@@ -251,6 +251,9 @@ class BoardFile(NamedTuple):
             "time without a frame until a neighbour is absent; a board must declare it to enrol",
             unit="ticks",
         ),
+    ] = 0
+    failsafe_rules: Annotated[
+        int, field("version of the fail-operational rules if it is 3; a holder has this key too")
     ] = 0
 
 

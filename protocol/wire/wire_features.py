@@ -9,7 +9,7 @@ from functools import reduce
 from operator import or_
 from typing import NamedTuple
 
-from protocol.robot.failsafe import BASIC, EARLIER, FIRST_RULES, FailsafeSettings
+from protocol.robot.failsafe import BASIC, EARLIER, SECOND, FailsafeSettings
 from protocol.robot.scenario import Scenario
 from protocol.wire.board_file import Feature
 
@@ -36,7 +36,14 @@ FAIL_OPERATIONAL_BIT = 16
 """Optional: the board implements `failsafe.mode = "fail-operational"`."""
 REVISED_RULES_BIT = 32
 """Optional: it follows version 2 of that mode's rules. Without this bit, it follows version 1."""
-FAILSAFE_BITS = FAIL_OPERATIONAL_BIT | REVISED_RULES_BIT
+THIRD_RULES_BIT = 512
+"""Optional: it also follows the rules that version 3 adds."""
+FAILSAFE_BITS_BY_RULES = {
+    1: FAIL_OPERATIONAL_BIT,
+    2: FAIL_OPERATIONAL_BIT | REVISED_RULES_BIT,
+    3: FAIL_OPERATIONAL_BIT | REVISED_RULES_BIT | THIRD_RULES_BIT,
+}
+FAILSAFE_BITS = reduce(or_, FAILSAFE_BITS_BY_RULES.values())
 
 
 def required_features(scenario: Scenario) -> int:
@@ -70,17 +77,24 @@ def declared_features(scenario: Scenario, board: int = 0) -> int:
 
 def failsafe_features(failsafe: FailsafeSettings) -> int:
     """Return the bits that declare a failsafe mode and its rules."""
-    if not failsafe.operational:
-        return 0
-    return FAIL_OPERATIONAL_BIT if failsafe.rules == FIRST_RULES else FAILSAFE_BITS
+    return FAILSAFE_BITS_BY_RULES[failsafe.rules] if failsafe.operational else 0
 
 
-def declared_failsafe(wanted: FailsafeSettings, declared: int) -> FailsafeSettings:
-    """Return the settings with which a board runs, given the scenario's and its declaration."""
+def declared_failsafe(
+    wanted: FailsafeSettings, declared: int, *, holder: bool = False
+) -> FailsafeSettings:
+    """Return the settings with which a board runs, given the scenario's and its declaration.
+
+    Up to version 2, a holder follows the basic rules, so it need not declare those versions.
+    """
     missing = failsafe_features(wanted) & ~declared
+    if holder:
+        missing &= THIRD_RULES_BIT
     if missing & FAIL_OPERATIONAL_BIT:
         return BASIC
-    return EARLIER if missing else wanted
+    if missing & REVISED_RULES_BIT:
+        return EARLIER
+    return SECOND if missing else wanted
 
 
 def missing_features(required: int, declared: int) -> str | None:

@@ -17,9 +17,9 @@ from module_agent.mcu.cores import McuError
 from module_agent.mcu.image import load_image
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import BasicBoard
-from protocol.robot.failsafe import BASIC, BASIC_BOARD_NOTE, EARLIER_RULES_NOTE
+from protocol.robot.failsafe import BASIC, BASIC_BOARD_NOTE, EARLIER_RULES_NOTE, SECOND_RULES_NOTE
 from protocol.robot.states import FAIL_OPERATIONAL, State
-from protocol.wire.wire_features import FAILSAFE_BITS
+from protocol.wire.wire_features import FAILSAFE_BITS_BY_RULES
 from tests import commands
 from tests.decmesh.emulation import needs_emulator
 from tests.failsafe_faults import ANKLE, CUT, HIP, MODE
@@ -121,11 +121,26 @@ def test_a_custom_elf_runs_and_is_verified_in_the_mode_that_it_declares(
 @pytest.mark.parametrize("elf", ["current.elf", "basic.elf"])
 def test_conform_tests_an_elf_in_the_mode_that_it_declares(elf, elves):
     declares = elf == "current.elf"
-    assert load_image(elves / elf).features == FAILSAFE_BITS * declares
+    assert load_image(elves / elf).features == FAILSAFE_BITS_BY_RULES[2] * declares
     arguments = "--joint", "knee", "--set", MODE, "--ticks", "0"
     result = commands.decmesh("conform", elves / elf, *arguments)
     assert result.returncode == ExitCode.OK, result.stdout
     assert (BASIC_BOARD_NOTE in " ".join(result.stderr.split())) != declares
+
+
+@needs_emulator
+def test_an_elf_with_the_second_rules_is_noted_verified_and_tested_by_them(elves, tmp_path):
+    folder, elf, rules = tmp_path / "run", elves / "current.elf", "failsafe.rules=3"
+    chips = f"board.ankle.mcu={{core='cortex-m7', elf='{elf}'}}", "board.knee.mcu.core=cortex-m7"
+    output = run(folder, rules, *chips, options=["--twin"])
+    assert output.count(SECOND_RULES_NOTE) == 1
+    assert decmesh.load(folder).summary["failsafe"]["second_rules_boards"] == ["ankle"]
+    code, facts = replayed(folder)
+    assert (code, facts["foreign"][0]["proved"]) == (ExitCode.OK, True), facts
+    arguments = "--joint", "ankle", "--set", MODE, "--set", rules, "--ticks", "0"
+    result = commands.decmesh("conform", elf, *arguments)
+    assert result.returncode == ExitCode.OK, result.stdout
+    assert SECOND_RULES_NOTE in " ".join(result.stderr.split())
 
 
 @needs_emulator

@@ -7,6 +7,7 @@ import msgspec
 
 from decmesh.launch.workers import LostWorkError
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.failsafe import advises_rules
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Reason, Status
 from decmesh.recording.trajectory import simulated
@@ -40,6 +41,8 @@ class OwnResult(msgspec.Struct, frozen=True):
     failed_elections: int = 0
     follow_up_s: float = 0.0
     crashed: bool = False
+    advises_rules: bool = False
+    """Whether version 3 of the fail-operational rules handles one of its faults better."""
 
 
 def own_result(analysis: RunAnalysis) -> OwnResult:
@@ -51,6 +54,7 @@ def own_result(analysis: RunAnalysis) -> OwnResult:
         elections=analysis.election_count,
         failed_elections=analysis.failed_elections,
         follow_up_s=analysis.follow_up.simulated_s if analysis.follow_up else 0.0,
+        advises_rules=advises_rules(analysis.trajectory),
     )
 
 

@@ -12,6 +12,7 @@ from decmesh.acceptance.runs import OwnResult, OwnRun
 from decmesh.acceptance.specification import Specification
 from decmesh.atomic_file import atomic_text
 from decmesh.failure import writing
+from decmesh.metrics.failsafe import RULES_ADVICE
 from decmesh.metrics.judging.judgement import Status
 from decmesh.progress import progress
 from decmesh.scenario.writing import scenario_text
@@ -89,6 +90,8 @@ class Suite:
         if result.reasons and spec.is_edited:
             text = scenario_text(spec.tables, spec.file, self._findings.path)
             file = str(self._findings_of(spec).write("run", text))
+        if result.advises_rules:
+            self._notes.append(f"{spec.name}: {RULES_ADVICE}")
         for check in own_checks(spec, result, file):
             self._add(spec, check)
         if any(reason.status is Status.FAIL for reason in result.reasons):

@@ -81,7 +81,7 @@ def conform(
     within_s = None if within is None else parse_time(within, is_short=True)
     clauses = required_clauses(Role(role))
     suite = _build_suite(robot, command, tolerance, timed=within is not None)
-    if suite.robot is not robot and not robot.board.holder:  # A holder has only one mode.
+    if suite.robot is not robot:
         note = fallback_note(suite.robot.full_scenario.failsafe)
         log(f"note: the board {note}, so it is tested that way")
     runs = run_clauses(suite.robot, ticks) if role == Role.WHOLE and ticks else []

@@ -18,7 +18,10 @@ def in_declared_mode(robot: ScriptedRobot, declared: Callable[[], int | None]) -
     """
     wanted = robot.full_scenario.failsafe
     features = declared() if wanted.operational else None
-    if features is None or (failsafe := declared_failsafe(wanted, features)) == wanted:
+    if features is None:
+        return robot
+    failsafe = declared_failsafe(wanted, features, holder=robot.board.holder)
+    if failsafe == wanted:
         return robot
     settings = f'failsafe.mode="{failsafe.mode}"', f"failsafe.rules={failsafe.rules}"
     return ScriptedRobot(robot.source, [*robot.settings, *settings], robot.joint)

@@ -248,8 +248,9 @@ def record_scripts(scenario: Scenario, *, ticks: int = 2**31) -> dict[tuple[str,
 def to_json(script: Script) -> dict[str, Any]:
     """Convert a script to its JSON form."""
     board = board_file(script.scenario, script.joint)._asdict()
-    if not board["neighbour_timeout_ticks"]:
-        del board["neighbour_timeout_ticks"]  # Released vectors lack the key.
+    for key in ("neighbour_timeout_ticks", "failsafe_rules"):
+        if not board[key]:
+            del board[key]  # Released vectors lack the key.
     return {"board": board, "steps": [_step(*step) for step in script.steps]}
 
 

@@ -9,12 +9,31 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from decmesh.recording.trajectory import Trajectory
-from protocol.robot.events import BasicBoard, Declaration, EarlierRules
-from protocol.robot.failsafe import BASIC_BOARD_NOTE, EARLIER_RULES_NOTE, FailsafeMode
-from protocol.robot.states import ON_WIRE, State
+from protocol.robot.events import (
+    Admission,
+    BasicBoard,
+    Declaration,
+    EarlierRules,
+    SecondRules,
+    SensorFault,
+)
+from protocol.robot.failsafe import (
+    BASIC_BOARD_NOTE,
+    EARLIER_RULES_NOTE,
+    SECOND,
+    SECOND_RULES_NOTE,
+    FailsafeMode,
+)
+from protocol.robot.states import FAIL_OPERATIONAL, ON_WIRE, State
 
 SHOWN_MAX = 8
 NORMAL_STATES = ("syncing", "running")
+ALERTING_STATES = (*FAIL_OPERATIONAL, State.RECKONING, State.SAFE)
+"""The end of each of these states alerts a board."""
+RULES_ADVICE = (
+    "version 3 of the fail-operational rules handles a fault of this run better than version 2;"
+    " set failsafe.rules=3"
+)
 
 
 class FailsafeSummary(NamedTuple):
@@ -28,6 +47,10 @@ class FailsafeSummary(NamedTuple):
     """By joint, the time in each board state that occurred."""
     earlier_boards: Sequence[str] = ()
     """Joints whose board declared only version 1 of the fail-operational rules."""
+    second_rules_boards: Sequence[str] = ()
+    """Joints whose board followed version 2 because it did not declare version 3."""
+    advises_rules: bool = False
+    """Whether the run used version 2 and had a fault that version 3 handles better."""
 
 
 def failsafe_summary(run: Trajectory) -> FailsafeSummary:
@@ -45,7 +68,36 @@ def failsafe_summary(run: Trajectory) -> FailsafeSummary:
         for joint, counts in zip(run.joints, ticks, strict=True)
     }
     basic, earlier = _joints_with(run, BasicBoard), _joints_with(run, EarlierRules)
-    return FailsafeSummary(run.scenario.failsafe.mode, basic, times_s, earlier)
+    mode, second = run.scenario.failsafe.mode, _joints_with(run, SecondRules)
+    return FailsafeSummary(mode, basic, times_s, earlier, second, advises_rules(run))
+
+
+def advises_rules(run: Trajectory) -> bool:
+    """Return whether a run under version 2 had a fault that version 3 handles better."""
+    return run.scenario.failsafe == SECOND and (_has_holder_garbage(run) or _stays_alert(run))
+
+
+def _has_holder_garbage(run: Trajectory) -> bool:
+    return any(
+        isinstance(event, SensorFault)
+        and event.board in run.scenario.holders
+        and event.sensor in ("gyroscope", "all")
+        and event.fault == "garbage"
+        for _, event in run.events
+    )
+
+
+def _stays_alert(run: Trajectory) -> bool:
+    """Return whether a healed fault has left a board alert, so that it fades each change of y."""
+    if not run.scenario.election.enabled:
+        return False
+    if any(tick > 0 and isinstance(event, Admission) for tick, event in run.events):
+        return True
+    was_degraded = is_degraded = False
+    for part in run.blocks():
+        degraded = np.isin(part.state, ALERTING_STATES)
+        was_degraded, is_degraded = was_degraded or bool(degraded.any()), bool(degraded[-1:].any())
+    return was_degraded and not is_degraded
 
 
 def _joints_with(run: Trajectory, kind: type[Declaration]) -> list[str]:
@@ -54,11 +106,15 @@ def _joints_with(run: Trajectory, kind: type[Declaration]) -> list[str]:
 
 
 def fallback_lines(failsafe: FailsafeSummary) -> Iterator[str]:
-    """Yield a note for each board that did not run with the scenario's failsafe settings."""
+    """Yield a note for each board that lacks the scenario's failsafe settings, and on old rules."""
     for joint in failsafe.basic_boards:
         yield f"the board of {joint} {BASIC_BOARD_NOTE}"
     for joint in failsafe.earlier_boards:
         yield f"the board of {joint} {EARLIER_RULES_NOTE}"
+    for joint in failsafe.second_rules_boards:
+        yield f"the board of {joint} {SECOND_RULES_NOTE}"
+    if failsafe.advises_rules:
+        yield RULES_ADVICE
 
 
 def state_lines(failsafe: FailsafeSummary) -> Iterator[str]:

@@ -5,6 +5,8 @@ Keys at their default are omitted. Events are in `inverse_events`.
 
 from math import pi
 
+from msgspec import structs
+
 from decmesh.scenario.formats import CURRENT_FORMAT
 from decmesh.scenario.module_file import ModuleTable
 from decmesh.scenario.schema import board_tables
@@ -22,7 +24,6 @@ from decmesh.scenario.schema.units import Table, duration, in_ms, preimage, tabl
 from decmesh.scenario.two_legs.inverse import two_leg_tables
 from decmesh.scenario.user_code.step_firmware import compiled_keys, source_keys
 from module_agent.firmware.superposition import FULL
-from protocol.robot.added_keys import to_tables
 from protocol.robot.bus import BusSettings, bus_settings
 from protocol.robot.hardware import MotorSpec, Segment, ServoGains
 from protocol.robot.modules import Module
@@ -44,7 +45,7 @@ def scenario_tables(scenario: Scenario) -> Table:
         "election": _election(scenario),
         "network": _network(scenario),
         "bus": scenario.bus and _bus(scenario.bus),
-        "failsafe": scenario.failsafe.operational and to_tables(scenario.failsafe),
+        "failsafe": scenario.failsafe.operational and structs.asdict(scenario.failsafe),
         "board": [_board(scenario, board) for board in scenario.built_in],
         "socket": [
             {"name": names[socket], "segment": names[scenario.structure.parents[socket]]}

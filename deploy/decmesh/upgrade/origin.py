@@ -6,8 +6,8 @@ from typing import Any, NamedTuple
 from decmesh.upgrade import wire1
 from module_agent.firmware.firmware import Actuation
 from plant_server.spool.facts import EPOCHS_FOLLOW_LAG, FAILSAFE_RULES
-from protocol.robot.events import BasicBoard, EarlierRules, Event, SensorFault
-from protocol.robot.failsafe import BASIC, EARLIER, FailsafeSettings
+from protocol.robot.events import BasicBoard, EarlierRules, Event, SecondRules, SensorFault
+from protocol.robot.failsafe import BASIC, EARLIER, SECOND, FailsafeSettings
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import EXACT
 
@@ -76,7 +76,9 @@ class Origin:
         """Return the settings with which a board ran, given the events of its admission's tick."""
         if not scenario.failsafe.operational or BasicBoard(board) in events:
             return BASIC
-        return EARLIER if self._first_rules or EarlierRules(board) in events else scenario.failsafe
+        if self._first_rules or EarlierRules(board) in events:
+            return EARLIER
+        return SECOND if SecondRules(board) in events else scenario.failsafe
 
     def link_frame(self, payload: bytes) -> bytes:
         """Return the bytes that the recorded size and checksum of a link frame refer to."""

@@ -13,6 +13,7 @@
 #define MAILBOX_FAIL_OPERATIONAL 16u
 #define MAILBOX_REVISED_RULES 32u
 #define MAILBOX_NEIGHBOUR_TIMEOUT 256u
+#define MAILBOX_THIRD_RULES 512u
 
 /* Must hold the board configuration, and all frames that arrive in one tick. */
 #ifndef MAILBOX_BYTES

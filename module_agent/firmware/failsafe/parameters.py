@@ -50,7 +50,7 @@ class FailsafeConfig(NamedTuple):
     armature_kg_m2: float = 0.0
     """The rotor in the observer's model; 0 for all boards but the lowest."""
     revised: bool = False
-    """Whether the board follows version 2 of the rules, and not version 1."""
+    """Whether the board follows version 2 or 3 of the rules, and not version 1."""
     guard_gain: float = 0.0
     """The gain of the balance guard; 0 unless this is the lowest board, and it controls sway."""
 
@@ -59,6 +59,7 @@ def failsafe_config(scenario: Scenario, index: int, board: BoardSettings) -> Fai
     """Derive the parameters of the board at a joint, or return None in the basic mode.
 
     A holder has no second sensor and no neighbour to fall back on, so it follows the basic rules.
+    Version 3 only adds a filter on its rate.
     """
     if not scenario.failsafe.operational or index in scenario.holders:
         return None

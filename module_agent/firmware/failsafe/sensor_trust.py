@@ -92,6 +92,14 @@ class RateCheck:
         self._previous = joint if plausible else AngleAndRate(nan, nan)
         return joint
 
+    def without_jump(self, joint: AngleAndRate, last_rad_s: float) -> AngleAndRate:
+        """Keep the last good rate if the reading that follows a rejected one is far from it.
+
+        No change of the angle can confirm such a jump, so `filtered` would pass it.
+        """
+        jumps = fabs(joint.rad_s - last_rad_s) > SPIKE_RAD_S + self._error_rad_s
+        return AngleAndRate(joint.rad, last_rad_s) if jumps else joint
+
 
 class SensorSelector:
     """The choice between a board's readings, the held ones, and their reconstruction."""

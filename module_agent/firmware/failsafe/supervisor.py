@@ -9,8 +9,9 @@ The controller itself stays the same in every state, so a custom one is supervis
 in C gets the scenario's gains as inputs, so a built-in servo serves as its model: an isolated board
 takes the sag and the damping from it.
 
-A board becomes alert at the first sign of a fault, and stays so (S34). Until then it acts as in
-basic mode, apart from the sole limit. Under version 1 of the rules, no board becomes alert.
+A board is alert from the first sign of a fault until `ALERT_S` after the last one (S34). At other
+times it acts as in basic mode, apart from the sole limit. Under version 2 of the rules, a board
+stays alert until it restarts. Under version 1, no board becomes alert.
 """
 
 from collections.abc import Sequence
@@ -33,6 +34,9 @@ from protocol.robot.states import State
 from protocol.wire.ankle_frame import PAUSE_REQUEST
 from protocol.wire.frames import NO_TICK, LinkFrame
 
+ALERT_S = 5.0
+"""The time in which a body settles after a fault. An alert must end, because the fade after each
+change of y delays the servo, which keeps the body swaying."""
 SUBSTITUTED_TICKS_MIN = 20
 """Samples that lack accelerations for this long are substitutes, made by a board above."""
 RECEIPT_TICKS = 3
@@ -71,6 +75,8 @@ class Supervisor:
         ]
         self._torque_nm = 0.0
         self._alert = False
+        self._calm_s = 0.0
+        """The time for which an alert board has seen no sign of a fault."""
         self._enabled = False
         """The y of the previous torque."""
         self.resumes = config.failsafe.revised
@@ -130,7 +136,10 @@ class Supervisor:
             self._substituted_ticks = SUBSTITUTED_TICKS_MIN
         substituted = self._substituted_ticks == SUBSTITUTED_TICKS_MIN
         if tick > 0 and (self._transfer_due or holds or substituted):
-            self._alert = self._failsafe.revised
+            self._alert, self._calm_s = self._failsafe.revised, 0.0
+        elif self._alert and self._config.third_rules:
+            self._calm_s += self._config.tick_s
+            self._alert = self._calm_s < ALERT_S
         if body is None:
             self._observer, self._torque_nm = None, 0.0
             if self.ankle_link is not None:
@@ -267,7 +276,8 @@ class Supervisor:
         if not gain or sole is None or self._observer is None:
             return 0.0
         capture_m = self._observer.capture_point_m(carried)
-        self._alert = self._alert or (seen.tick > 0 and is_near_edge(sole, capture_m))
+        if seen.tick > 0 and is_near_edge(sole, capture_m):
+            self._alert, self._calm_s = True, 0.0
         if not self._alert:
             return 0.0
         excess = excess_m(sole, capture_m, seen.reference_rad * carried.y_m)

@@ -9,9 +9,11 @@
 4. After a gap, a reading is not compared with the previous one, because the joint's motion in
    between is not known well enough.
 5. A fail-operational board goes on with one suspect sensor, which its view replaces (S30).
+6. A holder has no second sensor. From version 3 of the fail-operational rules, it replaces a rate
+   whose jump the angle does not confirm (S30).
 """
 
-from module_agent.firmware.failsafe.sensor_trust import SensorSelector
+from module_agent.firmware.failsafe.sensor_trust import RateCheck, SensorSelector
 from module_agent.firmware.sensing.body_view import LEVEL, UNKNOWN, AngleAndRate, MeasuredAngles
 from module_agent.firmware.sensing.dynamics import MeasuredAccelerations
 from module_agent.firmware.sensing.plausibility import (
@@ -44,9 +46,11 @@ class Sensing:
         has_imu: bool,
         uneven: bool = False,
         selector: SensorSelector | None = None,
+        holder_check: RateCheck | None = None,
     ) -> None:
-        """Take a `selector` in fail-operational mode."""
-        self._tick_s, self._selector = tick_s, selector
+        """Take a `selector` in fail-operational mode, or a `holder_check` for rule 6."""
+        self._tick_s, self._selector, self._holder_check = tick_s, selector, holder_check
+        self._rate_check = holder_check if selector is None else selector.rate_check
         self.implausible_samples = 0
         """Number of readings that were NaN or out of range."""
         self.inconsistent_samples = 0
@@ -92,11 +96,11 @@ class Sensing:
             FINE if self._imu is None else self._imu.check(tick, imu[0], imu[1], joint[0]),
         )
         self.imu_plausible = verdicts[1] is FINE
-        if selector is not None:
+        if self._holder_check is not None and self._held_ticks and not self._good_ticks:
+            joint = self._holder_check.without_jump(joint, self._last.joint.rad_s)
+        if self._rate_check is not None:
             plausible = verdicts[0] is FINE
-            joint = selector.rate_check.filtered(
-                joint, consecutive=consecutive, plausible=plausible
-            )
+            joint = self._rate_check.filtered(joint, consecutive=consecutive, plausible=plausible)
         if verdicts == (FINE, FINE) and self._held_ticks == 0:
             accelerations = self._accelerations(joint, readings) if consecutive else None
             self._last = MeasuredAngles(joint, imu, LEVEL, accelerations)

@@ -7,11 +7,11 @@ from plant_server.session.lockstep import Lockstep
 from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.record import TickRecord, UndrivenJoint
 from protocol.robot.cadence import cadence_of
-from protocol.robot.events import BasicBoard, Declaration, EarlierRules, EnergyLoss
+from protocol.robot.events import BasicBoard, Declaration, EarlierRules, EnergyLoss, SecondRules
 from protocol.robot.failsafe import BASIC, EARLIER, FailsafeSettings
 from protocol.robot.hardware import UnattendedJoint
 from protocol.robot.states import DRIVING, State
-from protocol.wire.wire_features import FAIL_OPERATIONAL_BIT, FAILSAFE_BITS
+from protocol.wire.wire_features import FAIL_OPERATIONAL_BIT, FAILSAFE_BITS, THIRD_RULES_BIT
 from tests.plant_server.plant import (
     BRAKED,
     KNEE,
@@ -25,6 +25,7 @@ from tests.plant_server.plant import (
     run_tick,
 )
 
+THIRD = FailsafeSettings(mode="fail-operational", rules=3)
 OPERATIONAL = FailsafeSettings(mode="fail-operational")
 SHUT_DOWN = pytest.mark.parametrize("state", [State.SAFE, State.FAULT])
 
@@ -126,6 +127,10 @@ def test_in_realtime_an_expired_frame_has_no_effect() -> None:
         (EARLIER, FAIL_OPERATIONAL_BIT, EARLIER, []),
         (EARLIER, FAILSAFE_BITS, EARLIER, []),
         (BASIC, 0, BASIC, []),
+        (THIRD, FAILSAFE_BITS, THIRD, []),
+        (THIRD, FAILSAFE_BITS & ~THIRD_RULES_BIT, OPERATIONAL, [SecondRules(KNEE)]),
+        (THIRD, FAIL_OPERATIONAL_BIT, EARLIER, [EarlierRules(KNEE)]),
+        (THIRD, 0, BASIC, [BasicBoard(KNEE)]),
     ],
 )
 def test_a_board_without_the_mode_or_its_rules_is_recorded(wanted, features, used, noted):

@@ -11,6 +11,7 @@ from typing import Literal, NamedTuple, get_args
 from decmesh.bodies.anthropometry.segments import TABLES, SegmentProportions, Source, lumped
 from decmesh.scenario.writing import toml
 from decmesh.stability.parts import PartTables
+from protocol.robot.failsafe import LATEST_RULES
 from protocol.robot.hardware import GRAVITY_M_S2, FootSpec
 from protocol.robot.leg_rules import CURRENT_LEG_RULES
 from protocol.robot.sole import sole_for_height
@@ -206,6 +207,7 @@ rounds = "auto"
 
 [failsafe]
 mode = "fail-operational"
+rules = {LATEST_RULES}
 """
 
 

@@ -43,6 +43,7 @@ from protocol.robot.events import (
     Midway,
     MidwayDeparture,
     Scheduled,
+    SecondRules,
     check_event,
 )
 from protocol.robot.failsafe import FailsafeSettings
@@ -211,7 +212,7 @@ class Replay:
             case Admission(board, incarnation):
                 failsafe = self.origin.failsafe(self.twin.scenario, board, recorded.events)
                 self._admit(board, incarnation, failsafe)
-            case BasicBoard() | EarlierRules():
+            case BasicBoard() | EarlierRules() | SecondRules():
                 self.twin.lockstep.plant.events.append(event)
             case Departure(board, reason):
                 self._remove(board, reason)

@@ -19,6 +19,7 @@ from decmesh.scenario.reading import merged, tree_of
 from decmesh.scenario.schema.tables import ScenarioTable
 from protocol.process.scenario_loader import is_resolved
 from protocol.process.streams import one_line
+from protocol.robot.failsafe import FIRST_RULES
 
 Table = Mapping[str, Any]
 EACH = "*"
@@ -46,6 +47,14 @@ def _value(table: Table, key: str, default: object = None) -> Any:
 
 def _is_not_passive(table: Table) -> bool:
     return bool(_value(table, "unattended.how") != "passive")
+
+
+def _ignores_failsafe_rules(tables: Table) -> bool:
+    """Return whether the version needs a note. A generated file may switch the mode off and on."""
+    mode = _value(tables, "failsafe.mode")
+    if mode == "basic":
+        return bool(_value(tables, "failsafe.rules") == FIRST_RULES)
+    return mode is None
 
 
 def _has_own_control_law(board: Table) -> bool:
@@ -87,7 +96,7 @@ BY_SCENARIO = (
         "failsafe.rules",
         "the basic mode has one version",
         "set failsafe.mode=fail-operational",
-        lambda tables: _value(tables, "failsafe.mode") != "fail-operational",
+        _ignores_failsafe_rules,
     ),
     Unused(
         "rig.keys",

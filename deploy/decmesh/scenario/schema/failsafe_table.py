@@ -1,7 +1,7 @@
 """The `[failsafe]` table: the boards' response to faults."""
 
 from decmesh.scenario.schema.selecting_table import SelectingTable
-from protocol.robot.failsafe import CURRENT_RULES, FailsafeMode, FailsafeSettings, Rules
+from protocol.robot.failsafe import DEFAULT_RULES, FailsafeMode, FailsafeSettings, Rules
 from protocol.robot.scenario import Scenario, ScenarioError
 
 
@@ -13,13 +13,14 @@ class FailsafeTable(SelectingTable):
     mode: FailsafeMode = "basic"
     """The default bridges short gaps and stops a board whose sensor has failed.
     ["fail-operational"](failsafe.md) keeps the robot standing."""
-    rules: Rules = CURRENT_RULES
-    """The [version](failsafe.md#versions-of-the-rules) of the fail-operational rules."""
+    rules: Rules = DEFAULT_RULES
+    """The [version](failsafe.md#versions-of-the-rules) of the fail-operational rules. Version 3 is
+    recommended."""
 
     def resolved(self) -> FailsafeSettings:
         """Return the settings. Basic mode has one version, so its digest ignores `rules`."""
         basic = self.mode == "basic"
-        return FailsafeSettings(mode=self.mode, rules=CURRENT_RULES if basic else self.rules)
+        return FailsafeSettings(mode=self.mode, rules=DEFAULT_RULES if basic else self.rules)
 
 
 def check_failsafe(scenario: Scenario) -> None:
