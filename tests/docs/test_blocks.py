@@ -192,7 +192,9 @@ def test_first_experiments_print_the_documented_output(tmp_path: Path) -> None:
     steps = [INSTALLATION, *(block for block in blocks(CHAPTERS / "experiments.md") if block.kind)]
     out = run_blocks(steps, tmp_path)
     check(steps, out)
-    assert re.search(r"^Plug +hip at ", "\n".join(out), re.MULTILINE)
+    assert re.search(
+        r"^Plug +hip unplugged .*: boards agreed \d+ ms later", "\n".join(out), re.MULTILINE
+    )
     assert (tmp_path / "swap" / "report.html").is_file()
 
 

@@ -76,9 +76,9 @@ def test_the_readme_recipe_measures_a_killed_and_restarted_board(rig: Rig, tmp_p
             board.wait_for("run over")
         for pattern in (
             r"loss 0\.05",
-            r"Rounds median \d",
-            r"Latency p50 \d.* ms \(wall clock",
-            r"Plug hip at .* correct election after \d+ ms",
+            r"Rounds (median|at most) \d",
+            r"Latency (median|at most) \d.* ms to agreement",
+            r"Plug hip \w+ \(.*\): boards agreed \d+ ms later",
             r"run\.mcap",
         ):
             assert re.search(pattern, plant.text), plant.text

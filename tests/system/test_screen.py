@@ -31,7 +31,12 @@ README_COMMANDS = {
     ),
     "run hotplug --loss 20%": (
         "--set event.0.at_s=0.5 --set event.1.at_s=1 --set run.duration_s=1.5",
-        ["Result complete after 1,500 ticks", "Warning", "Plug hip at 1.000 s", "run.mcap"],
+        [
+            "Result complete after 1,500 ticks",
+            "Warning",
+            "Plug hip unplugged (0.5 s to 1 s)",
+            "run.mcap",
+        ],
     ),
     "measure consensus --processes --graph line --boards 3,5 --loss 0 --epochs 100": (
         "--epochs 5",

@@ -28,11 +28,20 @@ def test_the_tour_prints_its_processes_and_events_and_stands(tmp_path):
 
     labels = {line.split()[0] for line in done.stdout.splitlines()}
     assert {"Rounds", "Latency", "Plug", "Heal"} <= labels
+    assert "Messages" not in labels
     assert done.stdout.splitlines()[-1] == str(tmp_path / "report.html")
     assert "ankle-knee cut" in (tmp_path / "report.html").read_text()
     summary = json.loads((tmp_path / "summary.json").read_text())
     assert [verdict["kind"] for verdict in summary["verdicts"]] == ["failed-elections"]
     assert summary["state_sha256"] == twin_digest(source="tour")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", [("run", "paper"), ("paper",)])
+def test_verbose_prints_all_figures(command, tmp_path):
+    done = decmesh(*command, "--twin", "--verbose", "--set=run.duration_s=0.2", "--out", tmp_path)
+    labels = {line.partition(" ")[0] for line in done.stdout.splitlines()}
+    assert {"Winners", "Decision", "Leader", "Messages", "Bytes"} <= labels
 
 
 def test_a_report_keeps_standard_output_valid_json(tmp_path):

@@ -90,7 +90,7 @@ def paper(
     else:
         from decmesh.text.run_output import paper_output
 
-        out.print(paper_output(first.summary, second.summary, verbose=verbose))
+        out.print(paper_output(first, second, verbose=verbose))
         out.line()
         out.print(verdict_line(runs, gate, verbose=verbose))
         print_files(files)
@@ -123,10 +123,10 @@ def _print_unfinished_paper(
         print_losses(*(outcome.finished for outcome in runs))
         print_json({**dict.fromkeys(CONTROLLERS), **summaries, "files": []})
         return
-    for name, summary in summaries.items():
+    for name, outcome in zip(CONTROLLERS, runs, strict=False):
         from decmesh.text.run_output import run_output
 
-        out.print(run_output(summary, name.capitalize(), verbose=verbose))
+        out.print(run_output(outcome.finished, name.capitalize(), verbose=verbose))
         out.line()
     if runs:
         out.print(verdict_line(runs, gate, stopped=True, verbose=verbose))

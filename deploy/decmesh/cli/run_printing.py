@@ -121,7 +121,7 @@ def _print_figures(finished: "FinishedRun", *, as_json: bool, verbose: bool) -> 
         return
     from decmesh.text.run_output import run_output
 
-    out.print(run_output(finished.summary, verbose=verbose))
+    out.print(run_output(finished, verbose=verbose))
 
 
 def _print_verdict(outcome: RunOutcome, gate: GateOptions, *, as_json: bool, verbose: bool) -> None:

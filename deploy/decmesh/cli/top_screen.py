@@ -12,7 +12,7 @@ from decmesh.launch.status import render_status
 from decmesh.metrics.posture.indices import NEVER
 from decmesh.progress import PlainConsole
 from decmesh.tabular.percentiles import histogram_percentiles
-from decmesh.text.overview import percentile_text
+from decmesh.text.consensus_rows import percentile_text
 
 if TYPE_CHECKING:
     from decmesh.live.live_timeline import ElectionTotals

@@ -11,8 +11,10 @@ from decmesh.report.page import Headline, Opening, Severity
 from decmesh.report.runs import ReportedRun, by_leg
 from decmesh.report.sections.run_table import NONE
 from decmesh.text.abbreviations import spelled_out
-from decmesh.text.overview import MODES, coverage_text, leader_figures
+from decmesh.text.consensus_rows import coverage_text
+from decmesh.text.overview import MODES
 from plant_server.session.record import DIVERGED
+from protocol.counts import counted
 
 SEVERITIES: dict[Status, Severity] = {
     Status.PASS: "good",
@@ -20,8 +22,10 @@ SEVERITIES: dict[Status, Severity] = {
     Status.FAIL: "failure",
 }
 ROUNDS, LATENCY, FAILED = "Rounds to agreement", "Consensus latency", "Failed elections"
-LEADER = "Time to leader"
+LEADER, FAILOVER = "Time to leader", "Fail-over"
 FAULTS_MAX = 6
+FAR_LARGER = 3
+"""A maximum of more than this many medians appears in the large figure itself."""
 
 
 def opening(run: ReportedRun, *, several: bool) -> Opening:
@@ -49,12 +53,16 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
 
 
 def _headlines(run: ReportedRun) -> list[Headline]:
+    legs = by_leg([run]) if run.two_legs else [run]
+    summaries = (leg.analysis.failover_summary for leg in legs)
+    has_lost_leader = any(summary and summary.failover_losses for summary in summaries)
+    figures = (_time_to_leader, _failover) if has_lost_leader else (_time_to_leader,)
     if not run.two_legs:
-        return [*_elections(run), _time_to_leader(run), _overshoot(run)]
+        return [*_elections(run), *(figure(run) for figure in figures), _overshoot(run)]
     return [
         replace(headline, name=f"{headline.name}, {leg.label}")
-        for leg in by_leg([run])
-        for headline in (*_elections(leg), _time_to_leader(leg))
+        for leg in legs
+        for headline in (*_elections(leg), *(figure(leg) for figure in figures))
     ]
 
 
@@ -68,12 +76,10 @@ def _elections(run: ReportedRun) -> list[Headline]:
     covered = coverage_text(times.elections_covered["latency_ms"], elections.epochs)
     failed = analysis.failed_elections
     return [
-        Headline(ROUNDS, f"{rounds.p50:g}", f"median; max {rounds.maximum:g}\n{covered}")
+        _spread(ROUNDS, rounds.p50, rounds.maximum, "", covered)
         if rounds
         else Headline(ROUNDS, NONE, "never agreed"),
-        Headline(
-            LATENCY, f"{latency['p50']:.4g} ms", f"median; p99 {latency['p99']:.4g} ms\n{covered}"
-        )
+        _spread(LATENCY, latency["p50"], latency["max"], " ms", covered)
         if latency
         else Headline(LATENCY, NONE, "not measured" if rounds else "never agreed"),
         Headline(FAILED, f"{failed:,}", f"of {elections.epochs:,}", alarming=failed > 0),
@@ -84,10 +90,39 @@ def _time_to_leader(run: ReportedRun) -> Headline:
     leader = run.analysis.leader_summary
     if leader is None or (bounds := leader.time_to_leader_lower_bound) is None:
         return Headline(LEADER, NONE, "no election completed" if leader else "elections disabled")
-    figures = leader_figures(leader)
-    note = "\n≥: lower bound" if bounds["p99"] else ""
-    detail = f"median; p99 {figures['p99']} ms\nall epochs{note}"
-    return Headline(LEADER, f"{figures['p50']} ms", detail, alarming=bounds["p50"])
+    times = leader.time_to_leader_ms
+    assert times is not None
+    covered = "all epochs\n≥: lower bound" if bounds["max"] else "all epochs"
+    marks = ("≥" * bounds["p50"], "≥" * bounds["max"])
+    headline = _spread(LEADER, times["p50"], times["max"], " ms", covered, marks=marks)
+    return replace(headline, alarming=bounds["p50"])
+
+
+def _spread(
+    name: str,
+    median: float,
+    maximum: float,
+    unit: str,
+    covered: str,
+    *,
+    marks: tuple[str, str] = ("", ""),
+) -> Headline:
+    """Show a median with its maximum. `marks` precede the two numbers."""
+    typical, worst = f"{marks[0]}{median:,.10g}", f"{marks[1]}{maximum:,.10g}"
+    if maximum > FAR_LARGER * median:
+        return Headline(name, f"{typical} to {worst}{unit}", f"median to max\n{covered}")
+    detail = "median and max" if typical == worst else f"median; max {worst}{unit}"
+    return Headline(name, f"{typical}{unit}", f"{detail}\n{covered}")
+
+
+def _failover(run: ReportedRun) -> Headline:
+    summary = run.analysis.failover_summary
+    if summary is None or not summary.failover_losses:
+        return Headline(FAILOVER, NONE, "no leader was lost")
+    time = f"{summary.failover_ms:,.10g} ms"
+    if summary.failover_lower_bound:
+        return Headline(FAILOVER, f"≥{time}", "no leader followed", alarming=True)
+    return Headline(FAILOVER, time, f"max\n{counted(summary.failover_losses, 'lost leader')}")
 
 
 def _overshoot(run: ReportedRun) -> Headline:

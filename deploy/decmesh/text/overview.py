@@ -1,7 +1,7 @@
-"""The result of a run for the terminal: termination, warnings, consensus rounds and latency."""
+"""The result of a run for the terminal: termination, warnings, elections and faults."""
 
-from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from rich.table import Table
@@ -13,13 +13,13 @@ from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.verdict_text import warning_lines
 from decmesh.metrics.network.bus import bus_lines
-from decmesh.metrics.network.consensus_summary import LeaderSummary, Percentiles
 from decmesh.metrics.network.heals import heal_lines
 from decmesh.metrics.network.plugs import plug_lines
 from decmesh.metrics.network.redundancy import LostRedundancy, redundancy_lines
-from decmesh.metrics.posture.indices import NEVER
 from decmesh.metrics.summary import Summary
-from decmesh.tabular.percentiles import histogram_percentiles
+from decmesh.recording.trajectory import Trajectory
+from decmesh.text.consensus_rows import Rows, consensus_rows
+from decmesh.text.fault_rows import fault_rows
 from decmesh.text.mcu import mcu_lines
 from plant_server.session.record import FELL
 from protocol.counts import counted
@@ -36,7 +36,9 @@ def labelled_grid() -> Table:
     return grid
 
 
-def overview(run: Summary, title: str = "Result") -> Table:
+def overview(
+    run: Summary, trajectory: Trajectory, title: str = "Result", *, verbose: bool = False
+) -> Table:
     """Lay out the result in two columns; `title` labels the first row."""
     grid = labelled_grid()
     tick_s = run["simulated_s"] / max(run["ticks"], 1)
@@ -49,13 +51,16 @@ def overview(run: Summary, title: str = "Result") -> Table:
     for label, line in _failsafe_rows(run):
         grid.add_row(label, Text(line))
     legs = run.get("legs", {})
-    for label, line in _leg_rows(legs) if legs else _consensus_rows(run):
+    elections = partial(consensus_rows, verbose=verbose, in_realtime=run["realtime"] is not None)
+    for label, line in _leg_rows(legs, elections) if legs else elections(run["consensus"]):
         grid.add_row(label, line)
     has_elections = any(part["consensus"] for part in (run, *legs.values()))
-    for line in plug_lines(run.get("plugs", []), tick_s):
-        grid.add_row("Plug", Text(line))
-    for line in heal_lines(run.get("heals", []) if has_elections else [], tick_s):
-        grid.add_row("Heal", Text(line))
+    if verbose:
+        recoveries = _repair_rows(run, tick_s, has_elections=has_elections)
+    else:
+        recoveries = fault_rows(run, trajectory, has_elections=has_elections)
+    for label, line in recoveries:
+        grid.add_row(label, Text(line))
     for line in bus_lines(run.get("bus")):
         grid.add_row("Bus", Text(line))
     for number, line in enumerate(mcu_lines(run.get("mcu") or {})):
@@ -85,7 +90,7 @@ def _ending_text(run: Summary, tick_s: float) -> str:
     return f"fell: collapsed at {collapse['tick'] * tick_s:.3f} s; {rest}"
 
 
-def _failsafe_rows(run: Summary) -> Iterator[tuple[str, str]]:
+def _failsafe_rows(run: Summary) -> Rows:
     lost = [LostRedundancy(**entry) for entry in run.get("lost_redundancy", [])]
     yield from (("Note", line) for line in redundancy_lines(lost))
     failsafe = failsafe_of(run)
@@ -94,7 +99,13 @@ def _failsafe_rows(run: Summary) -> Iterator[tuple[str, str]]:
         yield "" if number else "Degraded", line
 
 
-def _leg_rows(legs: dict[str, Summary]) -> Iterator[tuple[str, str]]:
+def _repair_rows(run: Summary, tick_s: float, *, has_elections: bool) -> Rows:
+    yield from (("Plug", line) for line in plug_lines(run.get("plugs", []), tick_s))
+    if has_elections:
+        yield from (("Heal", line) for line in heal_lines(run.get("heals", []), tick_s))
+
+
+def _leg_rows(legs: dict[str, Summary], elections: Callable[[dict[str, Any] | None], Rows]) -> Rows:
     """Yield the rows of each foot, and then of each leg's elections unless both are equal."""
     for side, leg in legs.items():
         foot = leg["foot"]
@@ -104,104 +115,10 @@ def _leg_rows(legs: dict[str, Summary]) -> Iterator[tuple[str, str]]:
         if foot["load_share"] is not None:
             line += f", {100 * foot['load_share']:.0f} % of the load"
         yield f"{side.capitalize()} foot", line
-    rows = {f"{side.capitalize()} leg": list(_consensus_rows(leg)) for side, leg in legs.items()}
+    rows = {
+        f"{side.capitalize()} leg": list(elections(leg["consensus"])) for side, leg in legs.items()
+    }
     left, right = rows.values()
     for title, ((_, first), *rest) in ({"Each leg": left} if left == right else rows).items():
         yield title, first
         yield from ((f"  {label}" if label else "", line) for label, line in rest)
-
-
-def _consensus_rows(run: Summary) -> Iterator[tuple[str, str]]:
-    consensus = run["consensus"]
-    if consensus is None:
-        yield "Consensus", "elections are disabled; all joints move at once"
-        return
-    if not consensus["epochs"]:
-        yield "Consensus", "no election was completed"
-        yield from _leader_rows(consensus)
-        return
-    histogram = consensus["rounds_to_agreement"]
-    agreed = Counter({int(rounds): n for rounds, n in histogram.items() if rounds != NEVER})
-    elections = counted(consensus["epochs"], "election")
-    yield "Consensus", f"{agreed.total():,} of {elections} reached agreement"
-    yield "Winners", _winners(consensus)
-    if agreed:
-        median, maximum = histogram_percentiles(agreed, (50, 100))
-        covered = coverage_text(agreed.total(), consensus["epochs"])
-        yield "Rounds", f"median {median}, max {maximum} to reach agreement ({covered})"
-    yield from _latency_rows(consensus)
-    yield from _leader_rows(consensus)
-    if messages := consensus.get("messages_per_election"):
-        size = consensus["bytes_per_election"]
-        yield "Messages", f"{percentile_text(messages)} per election"
-        if size:
-            yield "Bytes", f"{percentile_text(size)} per election"
-
-
-def _latency_rows(consensus: dict[str, Any]) -> Iterator[tuple[str, str]]:
-    for label, goal, key in (
-        ("Latency", "agreement", "latency_ms"),
-        ("Decision", "decision", "decision_ms"),
-    ):
-        if simulated := consensus.get(key):
-            covered = _key_coverage_text(consensus, key)
-            yield label, f"{percentile_text(simulated)} ms to {goal} (simulated, {covered})"
-        if wall := consensus.get(f"wall_{key}"):
-            covered = _key_coverage_text(consensus, f"wall_{key}")
-            yield "", f"{percentile_text(wall, '.2f')} ms (wall clock, {covered})"
-
-
-def _leader_rows(consensus: dict[str, Any]) -> Iterator[tuple[str, str]]:
-    if not consensus.get("time_to_leader_ms"):
-        return
-    leader = LeaderSummary._make(consensus[key] for key in LeaderSummary._fields)
-    epochs = counted(leader.time_to_leader_samples, "epoch")
-    yield "Leader", f"{leader_text(leader)} ms to a leader ({epochs})"
-    if note := lower_bound_text(leader):
-        yield "", note
-
-
-def leader_figures(leader: LeaderSummary) -> dict[str, str]:
-    """Format each percentile of the time to leader, with `≥` before a lower bound."""
-    bounds = leader.time_to_leader_lower_bound or {}
-    return {
-        name: f"{'≥' if bounds[name] else ''}{value:,.10g}"
-        for name, value in (leader.time_to_leader_ms or {}).items()
-    }
-
-
-def leader_text(leader: LeaderSummary) -> str:
-    """Format the time to leader, e.g. `p50 2, p99 ≥300, max ≥400`."""
-    return ", ".join(f"{name} {value}" for name, value in leader_figures(leader).items())
-
-
-def lower_bound_text(leader: LeaderSummary) -> str:
-    """Explain the `≥` of `leader_figures`; empty if there is none."""
-    if not (samples := leader.time_to_leader_lower_bound_samples):
-        return ""
-    return f"≥: lower bound; no correct decision followed {counted(samples, 'epoch')}"
-
-
-def coverage_text(covered: int, elections: int) -> str:
-    """State how many elections a figure covers, e.g. `50 elections` or `4 of 50 elections`."""
-    total = counted(elections, "election")
-    return total if covered == elections else f"{covered:,} of {total}"
-
-
-def _key_coverage_text(consensus: dict[str, Any], key: str) -> str:
-    """Return `coverage_text` for a key of a summary's `consensus`."""
-    return coverage_text(consensus["elections_covered"][key], consensus["epochs"])
-
-
-def percentile_text(values: Percentiles, digits: str = ",.10g") -> str:
-    """Format percentiles, e.g. `p50 2, p99 3, max 5`."""
-    return ", ".join(f"{name} {value:{digits}}" for name, value in values.items())
-
-
-def _winners(consensus: dict[str, Any]) -> str:
-    outcomes = {"enabled_1": "exactly one", "enabled_0": "none", "enabled_2_or_more": "several"}
-    return ", ".join(
-        f"{winners} in {counted(consensus[key], 'election')}"
-        for key, winners in outcomes.items()
-        if consensus[key]
-    )

@@ -8,7 +8,7 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.metrics.network.realtime_summary import RealtimeKeys, Spread
-from decmesh.text.overview import coverage_text
+from decmesh.text.consensus_rows import coverage_text
 from protocol.counts import counted
 from protocol.process.miss_causes import MISSED_SHARE_MAX
 

@@ -9,17 +9,20 @@ from rich.text import Text
 from decmesh.metrics.judging.judgement import Reason, status_for
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.metrics.judging.verdict_text import verdict_text
+from decmesh.metrics.results import FinishedRun
 from decmesh.metrics.summary import Summary
 from decmesh.text.overview import COLOURS, labelled_grid, overview
 from decmesh.text.realtime_table import realtime_table
 from decmesh.text.table_ii import report
 
 
-def run_output(run: Summary, title: str = "Result", *, verbose: bool = False) -> Group:
+def run_output(run: FinishedRun, title: str = "Result", *, verbose: bool = False) -> Group:
     """Render the result of a run, followed by its timing table in realtime mode."""
-    if run["realtime"] is None:
-        return Group(overview(run, title))
-    return Group(overview(run, title), "", realtime_table(run["realtime"]))
+    result, timing = (
+        overview(run.summary, run.trajectory, title, verbose=verbose),
+        run.summary["realtime"],
+    )
+    return Group(result) if timing is None else Group(result, "", realtime_table(timing))
 
 
 def verdict_output(
@@ -27,18 +30,20 @@ def verdict_output(
 ) -> Table:
     """Render the line `Verdict` for the runs of one scenario, from the reasons that count."""
     warnings = (RunVerdict(**entry) for run in runs for entry in run["verdicts"])
-    text = verdict_text(reasons, warnings, len(runs[0]["requirements"]))
+    text = verdict_text(reasons, warnings, len(runs[0]["requirements"]), verbose=verbose)
     grid, colour = labelled_grid(), COLOURS[status_for(reasons)]
     grid.add_row("Verdict", Text(f"{text}; {hint}" if hint else text), style=colour)
     return grid
 
 
-def paper_output(original: Summary, distributed: Summary, *, verbose: bool = False) -> Group:
+def paper_output(
+    original: FinishedRun, distributed: FinishedRun, *, verbose: bool = False
+) -> Group:
     """Render the results of both controllers, followed by Table II."""
     return Group(
         run_output(original, "Original", verbose=verbose),
         "",
         run_output(distributed, "Distributed", verbose=verbose),
         "",
-        report(original, distributed),
+        report(original.summary, distributed.summary),
     )

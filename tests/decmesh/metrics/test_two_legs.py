@@ -100,7 +100,8 @@ def test_every_measure_and_the_summary_exist() -> None:
     (message,) = [verdict.message for verdict in analysis.verdicts]
     assert message.startswith("right leg: 5 of 6 elections failed")
     assert "right_knee-right_hip cut" in message
-    assert {"Left leg", "Right leg", "Left foot"} <= set(overview(summary).columns[0].cells)
+    labels = overview(summary, analysis.trajectory).columns[0].cells
+    assert {"Left leg", "Right leg", "Left foot"} <= set(labels)
 
 
 def test_failed_elections_in_one_leg_violate_a_requirement_in_a_run_and_in_a_study() -> None:

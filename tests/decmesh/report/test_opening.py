@@ -52,9 +52,24 @@ def test_the_headline_figures_agree_with_the_summary():
     )
     assert warning["message"].startswith(f"{failed} of 20 ")
     assert latency == f"{summary['consensus']['latency_ms']['p50']:g} ms"
-    assert leader == f"≥{summary['consensus']['time_to_leader_ms']['p50']:g} ms"
+    times = summary["consensus"]["time_to_leader_ms"]
+    assert leader == f"≥{times['p50']:,g} to ≥{times['max']:,g} ms"
     largest = max(indices["overshoot_deg"] or 0.0 for indices in summary["indices"].values())
     assert overshoot == f"{largest:.2f}°"
+
+
+def test_a_median_does_not_hide_a_far_larger_maximum():
+    cut = 'event=[{at_s=0.25, do="cut", link="all", duration_s=0.3}]'
+    _, latency, _, leader, _ = values(run("paper", SHORT, cut))
+    assert (latency, leader) == ("2 ms", "2 to 302 ms")
+
+
+def test_a_lost_leader_adds_the_time_to_fail_over():
+    unplug = 'event=[{at_s=1.01, do="unplug", joint="hip"}]'
+    headlines = opening(
+        reported(run("paper", "run.duration_s=1.2", unplug)), several=False
+    ).headlines
+    assert {each.name: each.value for each in headlines}["Fail-over"] == "92 ms"
 
 
 def test_the_report_marks_lower_bounds_and_states_the_elections_covered():

@@ -1,3 +1,5 @@
+"""The result of a run with `--verbose`."""
+
 import re
 
 import pytest
@@ -16,7 +18,11 @@ def run():
 def rows(run, **changes):
     console = Console(width=200, color_system=None)
     with console.capture() as captured:
-        console.print(overview({**run, **changes}))
+        console.print(
+            overview(
+                {**run, **changes}, recordings.run("paper", "run.duration_s=0.5"), verbose=True
+            )
+        )
     return [line.strip().split(maxsplit=1) for line in captured.get().splitlines()]
 
 

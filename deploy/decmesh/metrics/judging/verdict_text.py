@@ -10,27 +10,45 @@ SHOWN_PER_KIND = 8
 
 
 def verdict_text(
-    reasons: Sequence[Reason], warnings: Iterable[RunVerdict] = (), requirements: int = 0
+    reasons: Sequence[Reason],
+    warnings: Iterable[RunVerdict] = (),
+    requirements: int = 0,
+    *,
+    verbose: bool = False,
 ) -> str:
     """Return the status and the `main_reason`, e.g. `FAIL: the body fell at 1.2 s [fall]`."""
-    return f"{status_for(reasons).name}: {main_reason(reasons, warnings, requirements)}"
+    reason = main_reason(reasons, warnings, requirements, verbose=verbose)
+    return f"{status_for(reasons).name}: {reason}"
 
 
 def main_reason(
-    reasons: Sequence[Reason], warnings: Iterable[RunVerdict] = (), requirements: int = 0
+    reasons: Sequence[Reason],
+    warnings: Iterable[RunVerdict] = (),
+    requirements: int = 0,
+    *,
+    verbose: bool = False,
 ) -> str:
     """Explain a status by the reasons that its gate counts, or a pass by what was checked."""
     if not reasons:
         met = f" and met {counted(requirements, 'requirement')}" if requirements else ""
         messages = {warning.kind: warning.message for warning in warnings}
-        late, kinds = messages.get(VerdictKind.LATE_FAULT), ", ".join(messages)
+        late = messages.get(VerdictKind.LATE_FAULT)
         caveat = f", but {late.partition('; ')[0]}" if late else ""
-        return f"the robot stood{met}{caveat}" + (f" (not counted: {kinds})" if kinds else "")
+        if verbose and messages:
+            return f"the robot stood{met}{caveat} (not counted: {', '.join(messages)})"
+        despite = " despite failed elections" if VerdictKind.FAILED_ELECTIONS in messages else ""
+        return f"the robot stood{met}{despite}{caveat}{_other_warnings_text(messages)}"
     first, *others = reasons
     text = first.message
     if first.kind is not None:  # The warning's own line has its causes and its fix.
         text = _with_kind(text.partition("; ")[0], first.kind)
     return f"{text} (and {counted(len(others), 'more reason')})" if others else text
+
+
+def _other_warnings_text(kinds: Iterable[str]) -> str:
+    """Name the warnings of a pass, except failed elections, which its sentence has."""
+    others = [kind for kind in kinds if kind != VerdictKind.FAILED_ELECTIONS]
+    return f"; see the warning{'s' * (len(others) > 1)} [{', '.join(others)}]" if others else ""
 
 
 def warning_lines(warnings: Iterable[RunVerdict]) -> Iterator[str]:

@@ -22,7 +22,7 @@ from decmesh.report.sections.run_table import (
     spread_cells,
 )
 from decmesh.tabular.columns import Floats
-from decmesh.text.overview import leader_figures
+from decmesh.text.consensus_rows import leader_figures
 
 QUANTITIES = {
     "latency_ms": ("time to agreement, simulated (ms)", "g"),

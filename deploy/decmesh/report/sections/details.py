@@ -13,13 +13,13 @@ from decmesh.report.differences import differences
 from decmesh.report.page import Block, PageTable, Remark, Section
 from decmesh.report.runs import ReportedRun, by_leg
 from decmesh.report.sections.run_table import NONE
-from decmesh.text.overview import (
-    MODES,
+from decmesh.text.consensus_rows import (
     coverage_text,
     leader_text,
     lower_bound_text,
     percentile_text,
 )
+from decmesh.text.overview import MODES
 from protocol.counts import counted
 
 SHOWN_MAX = 25

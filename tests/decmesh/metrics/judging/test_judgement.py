@@ -21,7 +21,8 @@ def test_every_kind_has_a_category():
 @pytest.mark.parametrize(
     ("kinds", "options", "text"),
     [
-        (["failed-elections"], {}, "PASS: the robot stood (not counted: failed-elections)"),
+        (["failed-elections"], {}, "PASS: the robot stood despite failed elections"),
+        (["chatter"], {"allow": ["chatter"]}, "PASS: the robot stood; see the warning [chatter]"),
         (["failed-elections"], {"strict": True}, "FAIL: problem [failed-elections]"),
         (["lost-event", "chatter"], {}, "FAIL: problem [chatter] (and 1 more reason)"),
         (["lost-event", "chatter"], {"allow": ["chatter"]}, "INCONCLUSIVE: problem [lost-event]"),
@@ -32,6 +33,11 @@ def test_the_verdict_names_the_worst_reason_that_counts(kinds, options, text):
     warnings = [RunVerdict(kind, "problem; fix") for kind in kinds]
     reasons = judge("complete", map(Reason.of, warnings)).counted(verdict_gate(**options))
     assert verdict_text(reasons, warnings) == text
+
+
+def test_a_verbose_pass_lists_the_warnings_that_were_not_counted():
+    text = verdict_text([], [RunVerdict("failed-elections", "problem")], verbose=True)
+    assert text == "PASS: the robot stood (not counted: failed-elections)"
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,111 @@
+"""Each fault of a run with its recovery, as labelled rows for the terminal.
+
+`Heal` is a link fault that was repaired, `Plug` an outage that a new board ended, and `Fault` any
+other. The recovery lasts from the repair to the next correct election.
+"""
+
+from collections.abc import Iterator
+from math import inf
+from typing import NamedTuple
+
+from decmesh.metrics.injected.event_timeline import (
+    SpanKind,
+    commanded_spans,
+    motor_spans,
+    sensor_spans,
+)
+from decmesh.metrics.injected.faults import Fault, faults
+from decmesh.metrics.network.heals import HealTiming
+from decmesh.metrics.network.plugs import PlugTiming
+from decmesh.metrics.summary import Summary
+from decmesh.recording.trajectory import Trajectory
+from protocol.robot.biped import CHAIN_JOINTS
+
+SHOWN_MAX = 8
+DISTURBANCES = SpanKind.PUSH, SpanKind.SUPPORT
+
+
+class _Row(NamedTuple):
+    tick: int
+    label: str
+    text: str
+    recovery_s: float = 0.0
+    """Infinite if a repair was not followed by a recovery, and 0 if none was measured."""
+
+
+def fault_rows(
+    summary: Summary, run: Trajectory, *, has_elections: bool
+) -> Iterator[tuple[str, str]]:
+    """Yield labels and texts by start time. A shortened list retains the slowest recoveries."""
+    rows = sorted(_rows(summary, run, has_elections=has_elections), key=lambda row: row.tick)
+    slowest = sorted(range(len(rows)), key=lambda index: -rows[index].recovery_s)
+    for index in sorted(slowest[:SHOWN_MAX]):
+        yield rows[index].label, rows[index].text
+    if len(rows) > SHOWN_MAX:
+        yield "", f"{len(rows) - SHOWN_MAX:,} more; decmesh report shows all"
+
+
+def _rows(summary: Summary, run: Trajectory, *, has_elections: bool) -> Iterator[_Row]:
+    remaining = faults(run)
+    for plug in (PlugTiming(**entry) for entry in summary["plugs"]):
+        outage = next((fault for fault in remaining if _is_ended_by(fault, plug)), None)
+        if outage is not None:
+            remaining.remove(outage)
+        yield _plug_row(run, plug, outage, has_elections=has_elections)
+    yield from _other_rows(run, remaining, summary["heals"] if has_elections else [])
+
+
+def _other_rows(run: Trajectory, listed: list[Fault], heals: list[Summary]) -> Iterator[_Row]:
+    """Yield the faults that no plug ended, and the heals that ended none of the faults."""
+    spans = commanded_spans(run)
+    disturbances = {Fault.of(span) for span in spans if span.kind in DISTURBANCES}
+    of_parts = {Fault.of(span) for span in (*sensor_spans(run), *motor_spans(run))}
+    of_links = {Fault.of(span) for span in spans} - disturbances - of_parts
+    timings = {entry["tick"]: HealTiming(**entry) for entry in heals}
+    for fault in listed:
+        text = fault.describe(run)
+        if fault in of_links and (heal := timings.get(fault.end_tick)):
+            yield _recovery_row(fault.first_tick, "Heal", text, heal.correct_election_s)
+        else:
+            yield _Row(fault.first_tick, "Disturbance" if fault in disturbances else "Fault", text)
+    for tick in timings.keys() - {fault.end_tick for fault in listed if fault in of_links}:
+        links, _, time_s = timings[tick]
+        subject = f"{', '.join(links) or 'all links'} at {tick * run.tick_s:.10g} s"
+        yield _recovery_row(tick, "Heal", subject, time_s)
+
+
+def _is_ended_by(outage: Fault, plug: PlugTiming) -> bool:
+    return (
+        outage.absent_joint == plug.joint
+        and plug.module is None
+        and outage.first_tick <= plug.tick <= outage.end_tick
+    )
+
+
+def _plug_row(
+    run: Trajectory, plug: PlugTiming, outage: Fault | None, *, has_elections: bool
+) -> _Row:
+    if outage is None:
+        name = plug.joint if plug.module is None else f"{plug.joint} ({plug.module})"
+        tick, subject = plug.tick, f"{name} at {plug.tick * run.tick_s:.10g} s"
+    else:  # The recovery counts from the plug, which in realtime precedes the admission.
+        tick, subject = outage.first_tick, outage._replace(end_tick=plug.tick).describe(run)
+    if plug.rejected is not None:
+        return _Row(tick, "Plug", f"{subject}: rejected: {plug.rejected}", inf)
+    if plug.first_torque_s is None:
+        return _Row(tick, "Plug", f"{subject}: the new board never drove its joint", inf)
+    if has_elections and not _is_holder(run, plug.joint):
+        return _recovery_row(tick, "Plug", subject, plug.correct_election_s)
+    text = f"{subject}: first torque {1e3 * plug.first_torque_s:g} ms later"
+    return _Row(tick, "Plug", text, plug.first_torque_s)
+
+
+def _is_holder(run: Trajectory, joint: str) -> bool:
+    """Return whether a joint is a roll or yaw joint of two legs, which has no election."""
+    return run.scenario.has_two_legs and joint not in CHAIN_JOINTS
+
+
+def _recovery_row(tick: int, label: str, subject: str, time_s: float | None) -> _Row:
+    if time_s is None:
+        return _Row(tick, label, f"{subject}: no correct election followed", inf)
+    return _Row(tick, label, f"{subject}: boards agreed {1e3 * time_s:g} ms later", time_s)

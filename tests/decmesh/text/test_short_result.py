@@ -1,0 +1,94 @@
+"""The result of a run without `--verbose`."""
+
+import pytest
+from rich.console import Console
+
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.text.fault_rows import SHOWN_MAX
+from decmesh.text.overview import overview
+from tests.decmesh import recordings
+
+
+def lines(name, *settings, width=200):
+    run = recordings.run(name, *settings)
+    console = Console(width=width, color_system=None)
+    with console.capture() as captured:
+        console.print(overview(RunAnalysis(run).summary, run))
+    found = (" ".join(line.split()) for line in captured.get().splitlines())
+    return [line for line in found if not line.startswith("Speed")]
+
+
+def after_events(*events, settings=()):
+    tables = ", ".join(f"{{{event}}}" for event in events)
+    return lines("paper", "run.duration_s=1.2", f"event=[{tables}]", *settings)
+
+
+def test_a_healthy_run_prints_each_constant_once():
+    assert lines("paper", "run.duration_s=0.5")[1:] == [
+        "Consensus 5 of 5 elections reached agreement",
+        "Rounds at most 2 to reach agreement (5 elections)",
+        "Latency at most 2 ms to agreement (simulated, 5 elections)",
+    ]
+
+
+@pytest.mark.slow
+def test_the_tour_fits_a_dozen_lines_and_shows_its_failed_elections():
+    printed = lines("tour", width=80)
+    assert len(printed) <= 12
+    assert printed[1].startswith("Warning 5 of 40 elections failed")
+    assert printed[-7:] == [
+        "Rounds at most 2 to reach agreement (35 of 40 elections)",
+        "Latency at most 2 ms to agreement (simulated, 35 of 40 elections)",
+        "Leader median 2 ms, max 302 ms to elect one, over all elections",
+        "Fail-over 52 ms to replace a lost leader",
+        "Heal knee-hip: loss 0.3 (0.5 s to 1.45 s): boards agreed 52 ms later",
+        "Heal ankle-knee cut (1.85 s to 2.15 s): boards agreed 52 ms later",
+        "Plug hip unplugged (2.65 s to 3.15 s): boards agreed 52 ms later",
+    ]
+
+
+def test_a_lasting_cut_gives_a_lower_bound_and_no_recovery():
+    assert after_events('at_s=1, do="cut", link="all"')[-2:] == [
+        "Leader median 2 ms, max ≥200 ms to elect one; the run ended first",
+        "Fault all links cut (from 1 s)",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("duration_s", "text"),
+    [
+        (1.2, "92 ms to replace a lost leader"),
+        (1.05, "≥40 ms: the run ended before a lost leader was replaced"),
+    ],
+)
+def test_a_lost_leader_shows_the_time_to_fail_over(duration_s, text):
+    unplug = 'at_s=1.01, do="unplug", joint="hip"'
+    assert f"Fail-over {text}" in after_events(unplug, settings=[f"run.duration_s={duration_s}"])
+
+
+def test_only_a_link_fault_gets_the_recovery_of_a_heal_in_the_same_tick():
+    during = "at_s=0.15, duration_s=0.1"
+    printed = after_events(
+        f'{during}, do="cut", link="knee-hip"',
+        f'{during}, do="motor", joint="knee", fault="jammed"',
+        f'{during}, do="push", segment="trunk", force_n=5',
+    )
+    recovered = {line.split()[0]: line.endswith("52 ms later") for line in printed[-3:]}
+    assert recovered == {"Heal": True, "Fault": False, "Disturbance": False}
+
+
+def test_a_shortened_list_retains_the_repair_without_a_recovery():
+    starts_s = [*(0.02 + 0.1 * n for n in range(SHOWN_MAX + 1)), 1.15]
+    printed = after_events(
+        *(f'at_s={at_s:.2f}, do="cut", link="knee-hip", duration_s=0.01' for at_s in starts_s)
+    )
+    assert printed[-2:] == [
+        "Heal knee-hip cut (1.15 s to 1.16 s): no correct election followed",
+        "2 more; decmesh report shows all",
+    ]
+
+
+def test_a_plug_without_elections_shows_its_first_torque():
+    unplug = 'at_s=0.2, do="unplug", joint="hip", duration_s=0.1'
+    printed = after_events(unplug, settings=["election.enabled=false"])
+    assert printed[-1] == "Plug hip unplugged (0.2 s to 0.3 s): first torque 10 ms later"
