@@ -11,6 +11,7 @@ import zenoh
 
 from plant_server.process.board_processes import BoardProcesses
 from plant_server.process.console import Console
+from plant_server.process.earlier_boards import use_first_leg_rules
 from plant_server.process.event_log import EventLog
 from plant_server.process.garbage import short_collections
 from plant_server.process.lockstep_loop import PlantLockstepLoop
@@ -34,7 +35,7 @@ from protocol.process.stop_signals import StoppedError
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.link_traces import LinkTraces
 from protocol.robot.scenario import Scenario
-from protocol.wire.wire_features import required_features
+from protocol.wire.wire_features import ROLL, required_features
 
 SHUTDOWN_TIMEOUT_S = 5.0
 """The time that the boards get to leave after the end of the run."""
@@ -95,7 +96,13 @@ class StoppableBoards(BoardProcesses):
 class PlantRuntime:
     """One run of a plant process on an open network."""
 
-    def __init__(self, boards: BoardProcesses, loop: PlantLockstepLoop | PlantRealtimeLoop) -> None:
+    def __init__(
+        self,
+        boards: BoardProcesses,
+        loop: PlantLockstepLoop | PlantRealtimeLoop,
+        scenario: Scenario,
+    ) -> None:
+        self._scenario = scenario
         self.boards = boards
         self.loop = loop
         self.plant = boards.driver.plant
@@ -135,7 +142,8 @@ class PlantRuntime:
         while not all(map(boards.connected, all_boards)):
             for board in all_boards:
                 boards.wait_for(board)
-        enrolment.begun = True
+        if earlier := enrolment.begin():
+            use_first_leg_rules(boards, self._scenario, earlier)
         self.plant.run_id = enrolment.run_id
         for board in all_boards:
             boards.admit(board)
@@ -168,6 +176,7 @@ def assemble(
         adjacency=scenario.adjacency,
         digest=scenario.digest,
         features=required_features(scenario),
+        dispensable=ROLL.bit if scenario.may_drop_roll else 0,
     )
     plant = Plant(config, run_id=enrolment.run_id)
     recorder = None if writer is None else Recorder(writer, enrolment)
@@ -189,9 +198,11 @@ def assemble(
         boards.watch.pace = paced
         timeout_s = options.timeout_s
         loop = PlantLockstepLoop(driver, boards, timeout_s=timeout_s, pace=paced)
-        return PlantRuntime(boards, loop)
+        return PlantRuntime(boards, loop, scenario)
     realtime = Pace(tick_s=config.run.tick_s, pace=pace or 1.0)
     rates, elections = rates_of(scenario), election_window(scenario)
     return PlantRuntime(
-        boards, PlantRealtimeLoop(driver, boards, pace=realtime, rates=rates, elections=elections)
+        boards,
+        PlantRealtimeLoop(driver, boards, pace=realtime, rates=rates, elections=elections),
+        scenario,
     )

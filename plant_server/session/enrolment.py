@@ -5,6 +5,7 @@ Rule 2: a joint has one board. Another boot is accepted only after the previous 
 Rule 3: incarnations are counted per joint, so they do not depend on the order of enrolment.
 Rule 4: boards that outlived a previous plant report its run ID. The new run then takes another ID,
         so that no frame of the old run is valid in it.
+Rule 5: before the run begins, a board may lack a `dispensable` feature. The run then omits it.
 """
 
 from collections.abc import Callable
@@ -35,7 +36,14 @@ class Enrolment:
     """Accepts or rejects enrolment requests. No I/O."""
 
     def __init__(
-        self, *, rig: str, joints: list[str], adjacency: Adjacency, digest: bytes, features: int = 0
+        self,
+        *,
+        rig: str,
+        joints: list[str],
+        adjacency: Adjacency,
+        digest: bytes,
+        features: int = 0,
+        dispensable: int = 0,
     ) -> None:
         self.rig = rig
         self.joints = joints
@@ -43,6 +51,7 @@ class Enrolment:
         self.digest = digest
         self.features = features
         """Mask of the features that boards must declare."""
+        self._dispensable = dispensable
         self.run_id = run_id(digest)
         self.begun = False
         """Whether the first tick has been opened, after which the run ID is fixed."""
@@ -58,6 +67,17 @@ class Enrolment:
         """Joints that have no board."""
         seats = zip(self.joints, self.seats, strict=True)
         return [joint for joint, seat in seats if seat.boot is None]
+
+    def begin(self) -> list[str]:
+        """Fix the run ID and the features. Return the joints whose boards have reduced those."""
+        self.begun = True
+        lacking = []
+        for joint, seat in zip(self.joints, self.seats, strict=True):
+            if seat.boot is not None and (missing := self._dispensable & ~seat.features):
+                self.features &= ~missing
+                lacking.append(joint)
+        self._dispensable = 0
+        return lacking
 
     def decide(
         self,
@@ -118,7 +138,7 @@ class Enrolment:
         if request.version != VERSION:
             return f"the board uses version {request.version}, the plant version {VERSION}"
         if request.scenario_digest == self.digest:
-            return missing_features(self.features, request.features)
+            return missing_features(self.features & ~self._dispensable, request.features)
         return None
 
     def _verdict(self, request: EnrolmentRequest) -> tuple[EnrolmentVerdict, str]:

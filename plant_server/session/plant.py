@@ -94,6 +94,20 @@ RECORDED_IMPACT_J_MIN = 1e-6
 """Smaller impacts are not recorded: a joint pressed against its stop may cause one every tick."""
 
 
+def _sensors(config: PlantConfig) -> Sensors:
+    cadence = config.cadence
+    return Sensors(
+        config.sensors,
+        config.sensor_specs,
+        config.clock_specs,
+        with_hysteresis=config.rate_hysteresis,
+        ticks_per_period=cadence.ticks_per_period if cadence else (1,) * len(config.joints),
+        seed=config.run.seed,
+        arithmetic=config.run.math,
+        tick_s=config.run.tick_s,
+    )
+
+
 class Plant:
     """The body of one run and the plant's view of its boards."""
 
@@ -102,17 +116,7 @@ class Plant:
         self.run_id = run_id
         self.size = len(config.joints)
         self.body = simulated_body(config)
-        cadence = config.cadence
-        self.sensors = Sensors(
-            config.sensors,
-            config.sensor_specs,
-            config.clock_specs,
-            with_hysteresis=config.rate_hysteresis,
-            ticks_per_period=cadence.ticks_per_period if cadence else (1,) * self.size,
-            seed=config.run.seed,
-            arithmetic=config.run.math,
-            tick_s=config.run.tick_s,
-        )
+        self.sensors = _sensors(config)
         self.actuators = Actuators(
             config.torque_limits_nm,
             config.motor_specs,
@@ -158,6 +162,11 @@ class Plant:
         self._sides = list(map(list, legs or [range(self.size - len(self.sockets.boards))]))
         self._tipping = False
         self._keep_final_state()
+
+    def change_leg_rules(self, config: PlantConfig) -> None:
+        """Before the first tick, take a configuration that differs only in its leg rules."""
+        self.config, self.sensors = config, _sensors(config)
+        self.bus = None if config.bus is None else bus_of(config.bus)
 
     def lengthen(self, config: PlantConfig) -> None:
         """Continue with a configuration that differs only in its longer duration."""

@@ -27,6 +27,7 @@ from protocol.robot.hardware import (
     Ticks,
     UnattendedJoint,
 )
+from protocol.robot.leg_rules import LegRulesOrigin
 from protocol.robot.link_stack import LinkSchedule
 from protocol.robot.mcu import McuSpec
 from protocol.robot.sensors import SensorName, SensorSpec, sensors_of
@@ -208,6 +209,8 @@ class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     """The limits of the file's claims by kind of fault, kept for `decmesh save`."""
     overridden_controllers: Annotated[tuple[str, ...], ADDED] = ()
     """The controllers that the scenario states, but that lose to another on every board."""
+    leg_rules_origin: Annotated[LegRulesOrigin, ADDED] = "default"
+    """The reason for the version of the rules for two legs."""
 
 
 class AirSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

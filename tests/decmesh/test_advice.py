@@ -8,9 +8,10 @@ import pytest
 
 from decmesh.hosts import libraries
 from decmesh.hosts.parts import parts, with_named_hosts
+from decmesh.scenario.bus_forecast import bus_forecast
 from decmesh.scenario.load import load
 from decmesh.stability.agreement import agreement
-from decmesh.stability.bus import bus_forecast, bus_warnings
+from decmesh.stability.bus import bus_warnings
 from protocol.robot.scenario import ScenarioError, canonical
 from tests.commands import decmesh
 

@@ -8,7 +8,7 @@ from math import fabs
 from typing import NamedTuple
 
 from decmesh.launch.twin import gc_disabled
-from decmesh.stability.bus import bus_forecast
+from decmesh.scenario.bus_forecast import bus_forecast
 from module_agent.firmware.sensing.plausibility import WINDOW_TICKS
 from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS
 from plant_server.session.record import TickRecord

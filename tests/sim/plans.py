@@ -11,8 +11,9 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from decmesh.scenario.bus_forecast import bus_forecast
 from decmesh.scenario.load import load
-from decmesh.stability.bus import bus_forecast, without_bus
+from decmesh.stability.bus import without_bus
 from decmesh.stability.election_network import rounds_needed
 from protocol.robot.bus import bus_settings
 from protocol.robot.events import DELAY_TICKS_MAX

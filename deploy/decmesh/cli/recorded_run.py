@@ -17,11 +17,12 @@ from decmesh.launch.cable_loss import CableLoss
 from decmesh.launch.debugging import GdbTarget
 from decmesh.launch.disk_space import expected_size, size_notes, space_warnings
 from decmesh.launch.folders import release_claims
-from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
+from decmesh.launch.processes import SCENARIO, SPOOL, LaunchWatch, RunFailedError
 from decmesh.launch.run import ANYWHERE, SUMMARY, Placement
 from decmesh.launch.run import run as run_scenario
 from decmesh.progress import abandon_display, tick_progress
 from decmesh.scenario.messages.stimulus_notes import stimulus_notes
+from decmesh.upgrade.leg_rules import store_leg_rules
 from plant_server.session.record import FELL
 from plant_server.session.termination import RUN_ENDS
 from protocol.process.exit_codes import ExitCode
@@ -186,6 +187,7 @@ def _write_results(
             source = results.open_spool(folder)
             if source is None:
                 return None, []
+            store_leg_rules(folder / SCENARIO, source.scenario)
             with results.background_replay(source) as replayed:
                 with tick_progress("summary", source.scenario, reached_tick) as on_tick:
                     finished = results.summarise_run(

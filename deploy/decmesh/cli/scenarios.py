@@ -214,6 +214,7 @@ def _print_report(
     """Print the warnings, board backends and stability of a valid scenario."""
     from decmesh.launch.native.choice import choose_loop
     from decmesh.metrics.injected.lost_events import event_warnings
+    from decmesh.scenario.bus_forecast import bus_forecast
     from decmesh.scenario.requirements import requirement_notes
     from decmesh.stability import bus, redundancy_text, silences, stability, stability_text
 
@@ -221,7 +222,7 @@ def _print_report(
     backends, tick_loop, size = _backends(scenario), choose_loop(scenario), expected_size(scenario)
     warnings += [*space_warnings(size, RUNS), *stimulus_notes(scenario), *event_warnings(scenario)]
     warnings += [*firmware_notes(scenario), *requirement_notes(scenario.requirements)]
-    robot, forecast = fixed_robot(bus.without_bus(analysis.robot)), bus.bus_forecast(scenario)
+    robot, forecast = fixed_robot(bus.without_bus(analysis.robot)), bus_forecast(scenario)
     loop, scope = analysis.result, stability_text.scope_note(scenario, analysis.legs)
     warnings += bus.bus_warnings(scenario, forecast) if forecast else ()
     warnings += stability_text.election_warnings(robot, loop)

@@ -57,6 +57,7 @@ from decmesh.scenario.sockets import with_sockets
 from decmesh.scenario.stimulus_file import check_total_rows
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from decmesh.scenario.two_legs.choice import choose_legs, with_joint_names
+from decmesh.scenario.two_legs.earlier_files import with_suitable_rules, without_saved_rules
 from decmesh.scenario.user_code import controllers
 from decmesh.scenario.user_code.compiled import with_compiled_controllers
 from decmesh.scenario.user_code.precedence import overridden_controllers
@@ -178,7 +179,7 @@ def _validate_and_resolve(
     _check_size(path, tree, folders)
     is_automatic = has_automatic_rounds(tree)
     try:
-        tree, body = choose_legs(with_automatic_rounds(tree))
+        tree, body = choose_legs(with_automatic_rounds(without_saved_rules(tree)))
     except ResolutionError as error:
         errors += (f"{path}: {line}" for line in str(error).splitlines()[:ERRORS_MAX])
         raise ScenarioError("\n".join(errors)) from error
@@ -201,7 +202,8 @@ def _validate_and_resolve(
         raise ScenarioError(f"{path}: {error}") from error
     if overridden := overridden_controllers(path, source.tree):
         scenario = replace(scenario, rig=replace(scenario.rig, overridden_controllers=overridden))
-    return _checked(path, table, with_rounds_for_medium(scenario) if is_automatic else scenario)
+    scenario = _checked(path, table, with_rounds_for_medium(scenario) if is_automatic else scenario)
+    return scenario if body is None else with_suitable_rules(scenario, source.tree["body"])
 
 
 def _checked(path: Path, table: ScenarioTable, scenario: Scenario) -> Scenario:

@@ -27,6 +27,7 @@ from decmesh.scenario.settings import (
 )
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.traces.files import with_trace_paths
+from decmesh.scenario.two_legs.earlier_files import mark_saved_rules
 from decmesh.scenario.user_code.controllers import resolve_compiled_paths
 from decmesh.scenario.user_code.programs import resolve_here
 from decmesh.scenario.user_code.step_firmware import resolve_firmware_paths
@@ -159,7 +160,9 @@ def read_toml(path: Path) -> dict[str, Any]:
         raise ScenarioError(f"{path}: cannot be read: {error}") from error
     if _LONG_KEY.search(plain_syntax(text)):  # Parsing time is quadratic in its parts.
         raise ScenarioError(f"{path}: a dotted key has more than {KEY_PARTS_MAX} parts")
-    return parse_pasted(text)
+    tree = parse_pasted(text)
+    mark_saved_rules(tree, text)
+    return tree
 
 
 def explain_error(error: Exception, path: Path) -> str:

@@ -13,8 +13,9 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from decmesh.recording.legs import leg_scenario
+from decmesh.scenario.bus_forecast import BusForecast, bus_forecast, with_bus_delay
 from decmesh.stability import wireless_elections
-from decmesh.stability.bus import BusForecast, bus_forecast, with_bus_delay, without_bus
+from decmesh.stability.bus import without_bus
 from decmesh.stability.election_network import (
     BOARDS_MAX,
     Links,

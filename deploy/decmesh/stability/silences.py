@@ -9,7 +9,7 @@ exactly, so a frame can miss one more of them. Stalls of the host are not predic
 from collections.abc import Iterable, Iterator
 from itertools import pairwise
 
-from decmesh.stability.bus import bus_deliveries
+from decmesh.scenario.bus_forecast import bus_deliveries
 from plant_server.bus.scheduler import Link
 from protocol.robot.link_faults import LinkModel
 from protocol.robot.occupancy import scheduled_modules

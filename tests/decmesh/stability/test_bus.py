@@ -8,10 +8,11 @@ from msgspec.structs import replace
 from decmesh.metrics.network.bus import bus_summary
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import simulated
+from decmesh.scenario.bus_forecast import bus_forecast
 from decmesh.scenario.load import load
 from decmesh.stability.advice import stability_with_advice
 from decmesh.stability.agreement import agreement
-from decmesh.stability.bus import bus_forecast, bus_warnings, delay_overrides, overload_fix
+from decmesh.stability.bus import bus_warnings, delay_overrides, overload_fix
 from decmesh.stability.stability import stability
 from protocol.robot.states import State
 from tests.commands import decmesh

@@ -7,9 +7,10 @@ import pytest
 from decmesh.metrics.network.bus import bus_summary
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import simulated
+from decmesh.scenario.bus_forecast import bus_forecast
 from decmesh.scenario.load import load
 from decmesh.stability.agreement import agreement
-from decmesh.stability.bus import bus_forecast, bus_warnings, forecast_line
+from decmesh.stability.bus import bus_warnings, forecast_line
 from plant_server.bus.links import largest_frame_sizes
 
 RULE = """

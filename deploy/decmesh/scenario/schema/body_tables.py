@@ -81,7 +81,8 @@ class BodyTable(StrictTable):
     sideways_kd_s: Annotated[float, Field(ge=0, le=SIDEWAYS_GAIN_MAX)] = SIDEWAYS_KD_S
     """Damping of the roll by bent knees, as a multiple of the body's m g h."""
     rules: LegRules = CURRENT_LEG_RULES
-    """Version of the rules for two legs. 1 repeats release 0.4.0, which measures no roll."""
+    """Version of the rules for two legs. 1 repeats release 0.4.0, which measures no roll. A file
+    without this key [can get 1](two-legs-reference.md#versions-of-the-rules)."""
     trunk: PartTable | None = None
     """The rigid upper body. Default: derived from the boards, as are the hinges."""
     left: Hinges = []
