@@ -48,6 +48,9 @@ def main() -> int:
     except StoppedError:
         print(f"{name}: stopped", file=sys.stderr)
         return ExitCode.STOPPED
+    finally:
+        if assignments := sys.modules.get("module_agent.custom.assignments"):  # Often not loaded.
+            assignments.report_changes_to_parent()
 
 
 def _load_config(arguments: argparse.Namespace) -> tuple[BoardConfig, Rig]:

@@ -6,7 +6,7 @@ from a scenario, a recording or a peer.
 
 import os
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import reduce
 from pathlib import Path
@@ -15,8 +15,12 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from module_agent.custom.changed_values import WatchedValue
+
 FILE_VARIABLE = "_DECMESH_ASSIGNMENTS"
 """The environment variable with the file in which a child process finds the assignments."""
+CHANGED_SUFFIX = ".changed"
+"""Board processes append the names of the values that they have changed to this sibling file."""
 
 
 class Assignment(NamedTuple):
@@ -40,6 +44,9 @@ class Assignment(NamedTuple):
 
 
 _CURRENT: ContextVar[tuple[Assignment, ...] | None] = ContextVar("assignments", default=None)
+_WATCHED: "ContextVar[list[Assigner] | None]" = ContextVar("watched", default=None)
+_FROM_PARENT: "list[Assigner]" = []
+"""The assigners of this process whose values came from the parent process."""
 
 
 @contextmanager
@@ -50,6 +57,30 @@ def applied(assignments: Iterable[Assignment]) -> Iterator[None]:
         yield
     finally:
         _CURRENT.reset(token)
+
+
+@contextmanager
+def watched(assigners: "list[Assigner]") -> Iterator[None]:
+    """Collect the assigners of the boards that are built in the context, for `changed_names`."""
+    token = _WATCHED.set(assigners)
+    try:
+        yield
+    finally:
+        _WATCHED.reset(token)
+
+
+def changed_names(assigners: "Iterable[Assigner]") -> set[str]:
+    """Return the names of the initial assignments whose values the boards have changed."""
+    values = (item for assigner in assigners for item in assigner.initial_values.items())
+    return {name for name, value in values if value.has_changed()}
+
+
+def report_changes_to_parent() -> None:
+    """At the end of a board process, pass its `changed_names` to the calling script."""
+    if names := changed_names(_FROM_PARENT):
+        path = Path(os.environ[FILE_VARIABLE] + CHANGED_SUFFIX)
+        with suppress(OSError), path.open("a", encoding="utf-8") as file:
+            file.write("".join(f"{name}\n" for name in names))
 
 
 def current() -> tuple[Assignment, ...]:
@@ -67,7 +98,13 @@ class Assigner:
     def __init__(self) -> None:
         self.errors: dict[str, Exception] = {}
         """The reason for each assignment that has failed so far, by name."""
+        self.initial_values: dict[str, WatchedValue] = {}
+        """The values with which the board started, by name, until the script assigns others."""
         self._pending = list(current())
+        self._initial = set(self._pending)
+        collected = _FROM_PARENT if _CURRENT.get() is None else _WATCHED.get()
+        if self._pending and collected is not None:
+            collected.append(self)
         self._executed: dict[tuple[str, str], ModuleType] = {}
         self._objects: dict[tuple[int, str], object] = {}
 
@@ -79,7 +116,10 @@ class Assigner:
     def update(self, assignments: Iterable[Assignment]) -> None:
         """Apply further assignments to a running board."""
         self._objects.clear()
-        self._pending += assignments
+        for assignment in assignments:
+            self._initial.discard(assignment)
+            self.initial_values.pop(assignment.name, None)
+            self._pending.append(assignment)
         self._apply_pending()
 
     def _apply_pending(self) -> None:
@@ -107,6 +147,8 @@ class Assigner:
                 value = _refilled(getattr(owner, name, None), value)
             key = assignment.identity, assignment.fingerprint
             setattr(owner, name, self._objects.setdefault(key, value))
+            if assignment in self._initial:
+                self.initial_values[assignment.name] = WatchedValue(owner, name)
         elif name in vars(owner):
             delattr(owner, name)
 

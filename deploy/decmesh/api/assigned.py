@@ -13,7 +13,7 @@ from decmesh.launch.workers import LostWorkError, Result, Work, WorkerPool, rais
 from decmesh.scenario.assigned.capture import AssignedValues
 from decmesh.scenario.assigned.imports import Sources
 from module_agent.assembly import SandboxedParts
-from module_agent.custom.assignments import Assignment, applied
+from module_agent.custom.assignments import Assigner, Assignment, applied, changed_names, watched
 from module_agent.custom.sandbox import IN_MEMORY, SandboxedController, SandboxedRule, check
 from module_agent.firmware.config import BoardConfig, Source, board_config
 from module_agent.firmware.controller import Controller, ElectionRule
@@ -24,11 +24,26 @@ from protocol.robot.scenario import Scenario
 def warn_about(values: AssignedValues) -> AssignedValues:
     """Issue the new notes as warnings at the user's call; return `values`."""
     while values.notes:
-        files = (Path(frame.f_code.co_filename) for frame, _ in walk_stack(currentframe()))
-        package = Path(__file__).parents[1]
-        level = max(i for i, file in enumerate(files) if file.is_relative_to(package)) + 2
-        warnings.warn(values.notes.pop(0), stacklevel=level)
+        _warn(values.notes.pop(0))
     return values
+
+
+def warn_about_state(changed: set[str], known: set[str]) -> None:
+    """Warn about the assigned values that boards have changed, and add them to the `known` ones."""
+    for name in sorted(changed - known):
+        known.add(name)
+        _warn(
+            f"{name}: the boards started with the script's value, but their code changes it, so it"
+            " may be state from an earlier call; reset it or reload the module before the run, or"
+            " keep it in the controller's instance"
+        )
+
+
+def _warn(message: str) -> None:
+    files = (Path(frame.f_code.co_filename) for frame, _ in walk_stack(currentframe()))
+    package = Path(__file__).parents[1]
+    level = max(i for i, file in enumerate(files) if file.is_relative_to(package)) + 2
+    warnings.warn(message, stacklevel=level)
 
 
 def assigned_facts(values: AssignedValues) -> dict[str, list[str]]:
@@ -49,11 +64,13 @@ class ScriptParts(SandboxedParts):
         self._has_named = any(custom and custom.reference not in classes for custom in used)
         self._classes = classes
         self._built: dict[tuple[int, str], SandboxedController | SandboxedRule] = {}
+        self._assigners: list[Assigner] = []
+        self._known_state: set[str] = set()
         self._warn()
 
     def servo(self, source: Source, config: BoardConfig, _incarnation: int) -> Controller:
         """Build a board's custom servo."""
-        with applied(self.values.assignments):
+        with applied(self.values.assignments), watched(self._assigners):
             servo = SandboxedController(self._classes.get(source.reference, source), config)
         self._built[config.index, "servo"] = servo
         return servo
@@ -61,7 +78,7 @@ class ScriptParts(SandboxedParts):
     def rule(self, source: Source, config: BoardConfig, _incarnation: int) -> ElectionRule:
         """Build a board's custom election rule."""
         cls = self._classes.get(source.reference, source)
-        with applied(self.values.assignments):
+        with applied(self.values.assignments), watched(self._assigners):
             rule = SandboxedRule(cls, config, config.rule_params)
         self._built[config.index, "rule"] = rule
         return rule
@@ -78,6 +95,10 @@ class ScriptParts(SandboxedParts):
         """Compare the values that are too large to compare in every step."""
         self.values.check_large_values(shared=bool(self._classes))
         self._warn()
+
+    def check_state(self) -> None:
+        """Warn about assigned values that the boards have changed since they started."""
+        warn_about_state(changed_names(self._assigners), self._known_state)
 
     def _warn(self) -> None:
         """Warn about values that boards lack. Class objects use the script's own modules."""
@@ -106,18 +127,24 @@ class CaseAssignments:
         return sha256(ascii((key, values)).encode()).hexdigest() if values else key
 
 
-def run_assigned(work: Callable[[Work], Result], task: tuple[list[Assignment], Work]) -> Result:
-    """Run a task of an `AssigningPool` in a worker."""
-    with applied(task[0]):
-        return work(task[1])
+def run_assigned(
+    work: Callable[[Work], Result], task: tuple[list[Assignment], Work]
+) -> tuple[Result, set[str]]:
+    """Run a task of an `AssigningPool` in a worker. Also return the values that boards changed."""
+    assigners: list[Assigner] = []
+    with applied(task[0]), watched(assigners):
+        return work(task[1]), changed_names(assigners)
 
 
 class AssigningPool(Generic[Result]):
     """A `WorkerPool` that sends each numbered case with its assignments to `run_assigned`."""
 
-    def __init__(self, pool: WorkerPool[Any, Result], assignments: CaseAssignments) -> None:
+    def __init__(
+        self, pool: WorkerPool[Any, tuple[Result, set[str]]], assignments: CaseAssignments
+    ) -> None:
         self._pool = pool
         self._assignments = assignments
+        self._known_state: set[str] = set()
 
     def __enter__(self) -> Self:
         self._pool.__enter__()
@@ -134,4 +161,10 @@ class AssigningPool(Generic[Result]):
     ) -> tuple[list[Result], bool]:
         """Run all tasks; see `WorkerPool.run_tasks`."""
         paired = ((self._assignments.of(task[1]), task) for task in tasks)
-        return self._pool.run_tasks(paired, on_result, lambda pair, error: on_lost(pair[1], error))
+        outputs, is_complete = self._pool.run_tasks(
+            paired,
+            lambda output: on_result(output[0]),
+            lambda pair, error: (on_lost(pair[1], error), set()),
+        )
+        warn_about_state({name for _, names in outputs for name in names}, self._known_state)
+        return [result for result, _ in outputs], is_complete

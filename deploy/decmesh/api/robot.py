@@ -424,6 +424,7 @@ class Robot:
         """
         self._collect_reports(final=True)
         self._custom.check_large_values()
+        self._custom.check_state()
         if not (self.over and (follow_up or self.scenario.requirements)):
             return self._result()
         with self._custom.running():

@@ -7,7 +7,7 @@ from tempfile import TemporaryDirectory
 
 from msgspec.structs import replace
 
-from decmesh.api.assigned import assigned_facts, warn_about
+from decmesh.api.assigned import assigned_facts, warn_about, warn_about_state
 from decmesh.api.result import Result
 from decmesh.api.robot import Robot
 from decmesh.api.scenario import Changes, EditableScenario, resolve
@@ -105,7 +105,7 @@ def _run_in_processes(scenario: Scenario, plant_options: list[str], *, follow_up
     print_session_notes()
     values = warn_about(AssignedValues(scenario.rig.sources))
     with (
-        passed_to_children(values.assignments),
+        passed_to_children(values.assignments) as changed,
         TemporaryDirectory(prefix="decmesh-") as directory,
         tick_progress(scenario.name, scenario) as on_tick,
     ):
@@ -120,6 +120,7 @@ def _run_in_processes(scenario: Scenario, plant_options: list[str], *, follow_up
                 failure_code,
                 "the run ended before anything was recorded; see standard error for the cause",
             ) from error
+    warn_about_state(changed, set())
     scenario = replace(scenario, leg_rules=spool.scenario.leg_rules)  # The plant may change them.
     spool = spool._replace(scenario=scenario, facts=spool.facts | assigned_facts(values))
     with applied(values.assignments):

@@ -150,10 +150,13 @@ class EditableScenario:
         planar = stability_with_advice(scenario, self._resolve_with)
         if not scenario.has_two_legs:
             return planar
+        from decmesh.api.assigned import ScriptParts  # noqa: PLC0415 - only two legs need it
         from decmesh.stability.stability import overall  # noqa: PLC0415 - as above
         from decmesh.tuning.sideways_check import with_sideways  # noqa: PLC0415 - as above
 
-        return overall(with_sideways(scenario, planar, self._resolve_with))
+        custom = ScriptParts(scenario, replace_classes(self._written().tree))
+        with custom.running():
+            return overall(with_sideways(scenario, planar, self._resolve_with, custom))
 
     def _resolve_with(self, overrides: Sequence[str]) -> Scenario:
         return resolved(self._written(), overrides, lambda _source: False)

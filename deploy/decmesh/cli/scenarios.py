@@ -1,7 +1,9 @@
 """Commands that list and validate scenarios: `decmesh scenarios`, `decmesh check`."""
 
+import sys
 import textwrap
 from collections.abc import Iterator, Sequence
+from contextlib import redirect_stdout
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -142,7 +144,8 @@ def check(
     two legs is also pushed to each side in a 3D simulation without faults.
 
     Custom controllers are imported, which executes them, and step boards run
-    until the first tick. Use --no-import for a scenario that you do not trust.
+    until the first tick. The 3D simulation runs custom code too.
+    Use --no-import for a scenario that you do not trust.
 
     Example: decmesh check my_robot.toml
     """
@@ -172,11 +175,13 @@ def check(
     if resolved:
         print(printable_json(canonical(loaded).decode()))
         return
-    analysis = _analysed(scenario, settings or [], loaded)
+    analysis = _analysed(scenario, settings or [], loaded, no_import=no_import)
     _print_report(scenario, settings or [], loaded, analysis, imported, as_json=as_json)
 
 
-def _analysed(name: str, settings: list[str], scenario: Scenario) -> "LegStability":
+def _analysed(
+    name: str, settings: list[str], scenario: Scenario, *, no_import: bool
+) -> "LegStability":
     from decmesh.scenario.load import load
     from decmesh.stability.advice import least_stable_leg
 
@@ -187,8 +192,11 @@ def _analysed(name: str, settings: list[str], scenario: Scenario) -> "LegStabili
     if not scenario.has_two_legs:
         return planar
     from decmesh.tuning.sideways_check import with_sideways
+    from module_agent.assembly import SANDBOXED
 
-    return planar._replace(result=with_sideways(scenario, planar.result, apply))
+    with redirect_stdout(sys.stderr):  # Custom code may print, which would corrupt `--json`.
+        result = with_sideways(scenario, planar.result, apply, None if no_import else SANDBOXED)
+    return planar._replace(result=result)
 
 
 def _check_specification(name: str, settings: list[str]) -> None:

@@ -220,13 +220,16 @@ def gc_disabled() -> Iterator[None]:
 
 
 def run_twin(
-    scenario: Scenario, reports: list[tuple[int, Report]] | None = None
+    scenario: Scenario,
+    reports: list[tuple[int, Report]] | None = None,
+    *,
+    custom: CustomParts = SANDBOXED,
 ) -> tuple[list[TickRecord], Outcome]:
     """Simulate a whole run and return its tick records and outcome.
 
     Board reports are appended to `reports`.
     """
-    twin = Twin(scenario, build_board)
+    twin = Twin(scenario, build_board, custom=custom)
     records, collector = [], TwinReports(scenario, twin.boards)
     payloads: list[tuple[int, bytes]] = []
     started = time.perf_counter()

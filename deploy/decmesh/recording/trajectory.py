@@ -447,12 +447,12 @@ class Simulation:
         return self.trajectory(self.plant.outcome(time.perf_counter() - released_s))
 
 
-def simulated(scenario: Scenario) -> Trajectory:
+def simulated(scenario: Scenario, custom: CustomParts = SANDBOXED) -> Trajectory:
     """Run a scenario in this process and return its trajectory."""
     if scenario.emulated:
         reports: list[tuple[int, Report]] = []
-        return trajectory(scenario, *run_twin(scenario, reports), reports)
-    return Simulation(scenario).finish()
+        return trajectory(scenario, *run_twin(scenario, reports, custom=custom), reports)
+    return Simulation(scenario, custom).finish()
 
 
 def spans(flags: NDArray[np.bool_]) -> Iterator[tuple[int, int]]:

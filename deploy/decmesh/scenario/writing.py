@@ -16,6 +16,7 @@ from decmesh.scenario.reading import SCENARIOS, extended, tree_of
 from decmesh.scenario.settings import joints_of
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.traces.files import with_trace_paths
+from decmesh.scenario.two_legs.earlier_files import without_outdated_rules
 
 EXTENDS = "extends"
 REGISTERS_PATH = re.compile(r"board\.(?:[^.]+\.)?mcu\.registers\.")
@@ -33,7 +34,7 @@ def scenario_text(
     Raises `ScenarioError`, or ValueError for a value that TOML cannot represent.
     """
     version = {"format": tables.get("format", CURRENT_FORMAT)}
-    complete = version | _without_extends(tables)
+    complete = without_outdated_rules(version | _without_extends(tables))
     if base is None:
         return _toml_in(folder, complete)
     base_tables = _without_extends(tree_of(str(base)))

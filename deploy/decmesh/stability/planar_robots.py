@@ -43,7 +43,7 @@ def planar_robot(scenario: Scenario, leg: int) -> Scenario:
     return replace(
         half,
         run=replace(half.run, engine="built-in"),
-        rig=replace(half.rig, addresses={}, firmware=firmware),
+        rig=replace(half.rig, addresses={}, firmware=firmware, commands={}),
         boards=tuple(map(_doubled, half.boards, PITCH_JOINTS)),
         link_names=SEGMENTS,
         events=tuple(map(_on_both_legs, half.events)),

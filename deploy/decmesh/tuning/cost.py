@@ -22,6 +22,7 @@ from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.scenario.lengthening import lengthened
 from decmesh.stability.closed_loop import ClosedLoop, unsupported
 from decmesh.stability.damping import growth_at_margin_per_s
+from module_agent.assembly import SANDBOXED, CustomParts
 from module_agent.firmware.config import board_config, extra_features
 from plant_server.session.record import COMPLETE
 from protocol.robot.events import BoardFault, ReferenceChange
@@ -95,10 +96,10 @@ def trial_s(scenario: Scenario) -> float:
     return min(max([TRIAL_S, *ends_s]), TRIAL_MAX_S)
 
 
-def simulate(scenario: Scenario, duration_s: float) -> Trajectory:
+def simulate(scenario: Scenario, duration_s: float, custom: CustomParts = SANDBOXED) -> Trajectory:
     """Run a scenario in-process for this long, whatever its own duration."""
     ticks = max(1, round(duration_s / scenario.run.tick_s))
-    return simulated(lengthened(scenario, ticks))
+    return simulated(lengthened(scenario, ticks), custom)
 
 
 def tick_work(scenario: Scenario) -> int:

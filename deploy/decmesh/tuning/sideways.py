@@ -17,6 +17,7 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.stability.stability import SidewaysStability
 from decmesh.tuning.cost import simulate
 from decmesh.tuning.problems import run_problems
+from module_agent.assembly import SANDBOXED, CustomParts
 from protocol.robot.biped import LEGS
 from protocol.robot.events import ReferenceChange, SidewaysPush
 from protocol.robot.hardware import GRAVITY_M_S2
@@ -38,13 +39,13 @@ SETTLED_RAD = radians(1.0)
 """The posture has settled if no joint's mean angle differs by more between the last two thirds."""
 
 
-def sideways_stability(scenario: Scenario) -> SidewaysStability:
+def sideways_stability(scenario: Scenario, custom: CustomParts = SANDBOXED) -> SidewaysStability:
     """Simulate the test with the scenario's own boards."""
     pushed = pushed_sideways(scenario)
     push_tick = pushed.events[-1].tick
     test = f"in a test with sideways pushes of {push_force_n(scenario):g} N for {PUSH_S:g} s"
     for observed_s, share in ((SHORT_S, SHORT_SHARE), (LONG_S, LONG_SHARE)):
-        run = simulate(pushed, push_tick * scenario.run.tick_s + observed_s)
+        run = simulate(pushed, push_tick * scenario.run.tick_s + observed_s, custom)
         if problems := run_problems(run):
             return SidewaysStability(stable=False, basis=f"{test}, {problems[0]}")
         lean_rad = sideways_lean_rad(run, np.arange(push_tick, run.ticks))

@@ -3,13 +3,15 @@
 from collections.abc import Iterator
 from importlib.util import find_spec
 
-from decmesh.metrics.judging.follow_up import can_follow, is_built_in
+from decmesh.metrics.judging.follow_up import is_built_in
 from decmesh.scenario.two_legs.holders import ROTOR_SHARE_MIN, default_rotor_kg_m2
 from decmesh.stability.overrides import Apply, Overrides
 from decmesh.stability.stability import SidewaysStability, Stability
 from decmesh.tuning.gains import KINDS
 from decmesh.tuning.sideways import sideways_stability
 from decmesh.tuning.sideways_gains import body_gains, candidates
+from module_agent.assembly import SANDBOXED, CustomParts
+from protocol.robot.leg_rules import CURRENT_LEG_RULES
 from protocol.robot.scenario import Scenario, ScenarioError
 
 CANDIDATES_MAX = 4
@@ -17,35 +19,45 @@ CANDIDATES_MAX = 4
 TICK_MIN_S = 1e-4
 
 
-def with_sideways(scenario: Scenario, planar: Stability, apply: Apply) -> Stability:
-    """Add the sideways verdict to the planar analysis of a robot with two legs."""
-    if (hindrance := _hindrance(scenario)) is not None:
+def with_sideways(
+    scenario: Scenario, planar: Stability, apply: Apply, custom: CustomParts | None = SANDBOXED
+) -> Stability:
+    """Add the sideways verdict to the planar analysis of a robot with two legs.
+
+    `custom` builds the custom classes; None forbids executing any custom code. As in the planar
+    analysis, the built-in board stands in for an external program.
+    """
+    if (hindrance := _hindrance(scenario, planar, may_execute=custom is not None)) is not None:
         return planar._replace(sideways=SidewaysStability(None, f"not analysed: {hindrance}"))
+    custom = custom or SANDBOXED
     if False in (planar.stable, planar.stable_with_elections):
         sideways = SidewaysStability(None, "not analysed: the planar robot is not stable")
     else:
-        sideways = sideways_stability(scenario)
+        sideways = sideways_stability(scenario, custom)
     needs_advice = planar.advice or sideways.stable is False
-    advice = _advice(scenario, planar.advice, apply) if needs_advice else ()
+    advice = _advice(scenario, planar.advice, apply, custom) if needs_advice else ()
     return planar._replace(sideways=sideways, advice=advice)
 
 
-def _hindrance(scenario: Scenario) -> str | None:
+def _hindrance(scenario: Scenario, planar: Stability, *, may_execute: bool) -> str | None:
     if find_spec("mujoco") is None:
         return "it needs MuJoCo; pip install mujoco"
-    if not (is_built_in(scenario) and can_follow(scenario)):
-        return "check does not simulate custom code; use decmesh test"
+    is_slow = scenario.emulated or scenario.has_step_boards
+    if scenario.rig.serial or (is_slow and planar.stable is None):
+        return "check does not simulate this firmware; use decmesh test"
+    if not (may_execute or is_built_in(scenario)):
+        return "--no-import forbids simulating custom code; omit it"
     if scenario.run.tick_s < TICK_MIN_S:
         return f"check does not simulate ticks below {1e3 * TICK_MIN_S:g} ms; use decmesh test"
     return None
 
 
-def _advice(scenario: Scenario, planar: Overrides, apply: Apply) -> Overrides:
+def _advice(scenario: Scenario, planar: Overrides, apply: Apply, custom: CustomParts) -> Overrides:
     """Extend the planar advice until it passes the sideways test; empty if it never does."""
     for changes in _remedies(scenario):
         overrides = (*planar, *changes)
         try:
-            if overrides and sideways_stability(apply(overrides)).stable:
+            if overrides and sideways_stability(apply(overrides), custom).stable:
                 return overrides
         except ScenarioError:  # A resolved scenario accepts no overrides.
             break
@@ -54,6 +66,8 @@ def _advice(scenario: Scenario, planar: Overrides, apply: Apply) -> Overrides:
 
 def _remedies(scenario: Scenario) -> Iterator[Overrides]:
     """Yield the changes to try. Other gains come first, because a rotor changes the hardware."""
+    if not scenario.measures_roll:
+        yield from ((), (f"body.rules={CURRENT_LEG_RULES}",))
     gains = body_gains(scenario, KINDS)
     for values in candidates(gains)[:CANDIDATES_MAX]:
         pairs = zip(gains, values, strict=True)

@@ -18,12 +18,12 @@ KEYS: dict[Kind, str] = {"gain": "sideways_gain", "damping": "sideways_kd_s"}
 
 
 def body_gains(scenario: Scenario, kinds: Collection[Kind]) -> list[Gain]:
-    """List the gains of these kinds in `[body]`. A planar robot has none."""
+    """List the gains of these kinds in `[body]`. A robot that measures no roll has none."""
     body = scenario.body
     return [
         Gain(None, "body", kind, key, getattr(body, key), min(TRIED[kind]), max(TRIED[kind]))
         for kind, key in KEYS.items()
-        if body is not None and kind in kinds
+        if scenario.measures_roll and kind in kinds
     ]
 
 

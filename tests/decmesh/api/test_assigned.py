@@ -86,7 +86,8 @@ def test_each_kind_of_value_reaches_the_boards(tmp_path, processes):
         knobs.cached, knobs.MODE, knobs.NEW = lambda: knobs.GAIN, knobs.Mode.B, New()
         knobs.CALLS.append(0)
         del knobs.T
-        assert torque(processes={processes}) == torque() == 17
+        with pytest.warns(UserWarning, match="knobs.CALLS"):
+            assert torque(processes={processes}) == torque() == 17
         assert (knobs.CALLS, New.boards) == ([0], set())
     """
     run_script(tmp_path, f"[{terms}].count(2)", script)
@@ -176,3 +177,26 @@ def test_replay_names_the_values_that_the_files_lack(tmp_path):
     )
     assert (recorded.returncode, executed.returncode) == (22, 1)
     assert "knobs.GAIN" in executed.stderr
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        "torque()",
+        pytest.param("torque(processes=True)", marks=pytest.mark.processes),
+        'decmesh.study("paper", set=SET, seeds=2, out="study")',
+    ],
+)
+def test_state_that_the_script_left_behind_gets_a_warning(tmp_path, call):
+    script = f"""
+    knobs.GAIN = 2
+    knobs.CALLS.append("by a unit test")
+    knobs.GAINS.kp = 3
+    knobs.ARRAY[0] = 4
+    with pytest.warns(UserWarning) as caught:
+        {call}
+    names = [str(warning.message).partition(":")[0] for warning in caught]
+    assert names == ["knobs.CALLS", "knobs.GAINS"], names
+    assert caught[0].filename == __file__
+    """
+    run_script(tmp_path, "setattr(knobs.GAINS, 'kp', knobs.GAINS.kp + 1) or knobs.GAIN", script)

@@ -72,7 +72,7 @@ def test_a_robot_that_is_not_simulated_is_not_called_stable(missing, monkeypatch
         monkeypatch.setattr(sideways_check, "find_spec", lambda _name: None)
     robot = load("biped" if missing == "MuJoCo" else "computed-torque", ["body.legs=2"])
     planar = Stability(stable=True, stable_with_elections=True)
-    result = overall(sideways_check.with_sideways(robot, planar, lambda _overrides: robot))
+    result = overall(sideways_check.with_sideways(robot, planar, lambda _overrides: robot, None))
     assert result.stable is result.stable_with_elections is result.sideways.stable is None
     assert missing in result.hindrance
 

@@ -196,6 +196,21 @@ def test_the_run_id_differs_from_the_former_run_of_its_boards() -> None:
     assert plant.decide(request(KNEE)).run_id == RUN + 1
 
 
+@pytest.mark.parametrize("stays", [False, True])
+def test_a_dispensable_feature_is_dropped_only_for_a_board_of_the_first_tick(stays) -> None:
+    adjacency = in_line(3).adjacency
+    plant = Enrolment(
+        rig="robot", joints=JOINTS, adjacency=adjacency, digest=DIGEST, features=3, dispensable=2
+    )
+    assert plant.decide(request(KNEE)).verdict == EnrolmentVerdict.WRONG_VERSION
+    assert plant.decide(request(KNEE)._replace(features=1)).verdict == EnrolmentVerdict.ACCEPTED
+    if not stays:
+        plant.evict(KNEE)
+    assert plant.begin() == ["knee"] * stays
+    late = plant.decide(request(HIP)._replace(features=1))
+    assert (late.verdict == EnrolmentVerdict.ACCEPTED) == stays
+
+
 def test_a_run_that_has_begun_keeps_its_id() -> None:
     """An evicted board that enrols again reports the current run as its former one."""
     plant = enrolment()

@@ -2,25 +2,32 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from tempfile import NamedTemporaryFile
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import msgspec
 
-from module_agent.custom.assignments import FILE_VARIABLE, Assignment
+from module_agent.custom.assignments import CHANGED_SUFFIX, FILE_VARIABLE, Assignment
 from protocol.process.streams import CHILD_VARIABLES
 
 
 @contextmanager
-def passed_to_children(assignments: Sequence[Assignment]) -> Iterator[None]:
-    """Give the assignments to the processes that start and end in the context."""
+def passed_to_children(assignments: Sequence[Assignment]) -> Iterator[set[str]]:
+    """Give the assignments to the processes that start and end in the context.
+
+    After the context, the yielded set has the names of the values that boards have changed.
+    """
+    changed: set[str] = set()
     if not assignments:
-        yield
+        yield changed
         return
-    with NamedTemporaryFile(prefix="decmesh-") as file:
-        file.write(msgspec.msgpack.encode(assignments))
-        file.flush()
-        token = CHILD_VARIABLES.set(((FILE_VARIABLE, file.name),))
+    with TemporaryDirectory(prefix="decmesh-") as folder:
+        file = Path(folder, "assignments")
+        file.write_bytes(msgspec.msgpack.encode(assignments))
+        token = CHILD_VARIABLES.set(((FILE_VARIABLE, str(file)),))
         try:
-            yield
+            yield changed
         finally:
             CHILD_VARIABLES.reset(token)
+        if (report := file.with_suffix(CHANGED_SUFFIX)).exists():
+            changed.update(report.read_text(encoding="utf-8").splitlines())

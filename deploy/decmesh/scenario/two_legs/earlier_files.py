@@ -52,6 +52,12 @@ def without_saved_rules(tree: dict[str, Any]) -> dict[str, Any]:
     return tree
 
 
+def without_outdated_rules(tree: dict[str, Any]) -> dict[str, Any]:
+    """Return the tables to write. Sideways gains that were added later cancel implied rules."""
+    has_gains = isinstance(body := tree.get("body"), dict) and SIDEWAYS_KEYS & body.keys()
+    return without_saved_rules(tree) if has_gains else tree
+
+
 def with_suitable_rules(scenario: Scenario, body: dict[str, Any]) -> Scenario:
     """Choose the rules of a scenario with two legs, whose file has the table `body`."""
     is_saved = isinstance(body.get("rules"), SavedRules)
