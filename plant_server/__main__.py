@@ -11,6 +11,7 @@ from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
+from threading import Event
 
 import zenoh
 
@@ -53,8 +54,7 @@ def main() -> int:
     try:
         stop_on_signals()
         from_launcher: SimpleQueue[str] = SimpleQueue()
-        if arguments.lifeline:
-            stop_at_end_of_input(from_launcher.put)
+        input_ended = stop_at_end_of_input(from_launcher.put) if arguments.lifeline else Event()
         scenario = load(arguments.scenario, arguments.set)
         check_steps(scenario)
         print_edit_note()
@@ -73,6 +73,8 @@ def main() -> int:
             hold=arguments.hold,
             zenoh_config=arguments.zenoh_config,
             priority=arguments.realtime_priority,
+            hot_plug=arguments.hot_plug,
+            input_ended=input_ended.is_set,
         )
         return serve(scenario, options)
     except ScenarioError as error:
@@ -271,6 +273,11 @@ def _arguments() -> argparse.Namespace:
         "--by-hand",
         action="store_true",
         help="with --progress: boards are started and stopped manually, not by a launcher",
+    )
+    parser.add_argument(
+        "--hot-plug",
+        action="store_true",
+        help="count the end of a board's process as an unplug, not as a death",
     )
     parser.add_argument(
         "--zenoh-config",

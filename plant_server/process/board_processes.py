@@ -28,7 +28,7 @@ from plant_server.spool.recorder import Recorder
 from protocol.process.credentials import likely_cause
 from protocol.process.start_hints import deployed_board_command
 from protocol.process.stop_signals import signals_deferred
-from protocol.robot.events import Plugging
+from protocol.robot.events import Admission, Departure, Plugging, Scheduled
 from protocol.robot.failsafe import fallback_note
 from protocol.robot.modules import encode_module
 from protocol.wire import keys
@@ -136,6 +136,7 @@ class BoardProcesses:
         self._awaiting_admission.discard(board)
         self._standing_by.discard(board)
         self.plugs.end(board)
+        self.plugs.restarting.discard(board)
         plant, seat = self.driver.plant, self.enrolment.seats[board]
         plant.admit(board, seat.incarnation)
         failsafe = plant.check_features(board, seat.features)
@@ -148,12 +149,33 @@ class BoardProcesses:
         for board in sorted(self._awaiting_admission) if self._awaiting_admission else ():
             requested = self.plugs.starting(board)
             scheduled = self.driver.plant.command_queue.expects_plug(board)
-            due = requested or not (scheduled or board in self._standing_by)
+            due = requested or not (scheduled or board in self._standing_by or self._tick_is_taken)
+            due = due and not self.driver.plant.roster.present(board)
             if due and self.connected(board) and self._offers.prepare(board):
                 if not requested:
                     self.plugs.started_by_hand.add(board)
                 self.admit(board)
                 self._log_admission(board)
+
+    @property
+    def _tick_is_taken(self) -> bool:
+        """Whether a hot-plug must avoid this tick, as a saved scenario has one command in each."""
+        if not (self.plugs.hot_plug and isinstance(self.driver, Lockstep)):
+            return False
+        events = self.driver.plant.events
+        return any(isinstance(event, Scheduled | Admission | Departure) for event in events)
+
+    def wait_for_restarts(self) -> None:
+        """Between two ticks, wait for the successors of restarting boards, and admit them."""
+        for board in sorted(self.plugs.restarting):
+            if self.wait_until_connected(board):
+                self.admit(board)
+
+    def abandon_restart(self, board: int) -> None:
+        """Record the death of a board that was expected to restart."""
+        if board in self.plugs.restarting:
+            self.plugs.restarting.remove(board)
+            self._remove_dead(board)
 
     def start(self, board: int) -> None:
         """Ask the launcher or the user to start a board's process."""
@@ -204,6 +226,7 @@ class BoardProcesses:
                 self.console.request(f"kill {self.joints[board]}")
             enrolled = self.enrolment.seats[board].boot is not None
             self.console.log(self.plugs.fail(board, self.plugs.reason(board, enrolled=enrolled)))
+            self.abandon_restart(board)
 
     def _has_launched_board(self, board: int) -> bool:
         return self.driver.plant.roster.present(board) and board not in self.plugs.started_by_hand
@@ -356,13 +379,15 @@ class BoardProcesses:
                 if session != self._sessions.get(board):
                     self._sessions[board] = session
                     self._standing_by.discard(board)
+                    self.plugs.self_unplugged_s.pop(board, None)
                 self.holders.enrolled(request.joint, session.decode(errors="replace") or None)
                 if self.recorder is not None:
                     self.recorder.add_fingerprint(board, str(query.parameters))
                     self.recorder.add_origin(board, str(query.parameters))
                 if keys.BUILT_IN in str(query.parameters).split(";"):
                     self._note_built_in(request.joint)
-                if not self.driver.plant.roster.present(board):
+                is_departing = isinstance(self.driver, Lockstep) and board in self.driver.departing
+                if is_departing or not self.driver.plant.roster.present(board):
                     self._awaiting_admission.add(board)
             query.reply(key, encode_enrolment(reply))
 
@@ -431,14 +456,47 @@ class BoardProcesses:
         self._awaiting_admission.discard(board)
         if self.plugs.starting(board):
             self.plugs.exited.add(board)
+        is_restart = self.plugs.take_restart(board, time.monotonic())
         if self.driver.plant.roster.present(board):
-            # In a paused run, the user may end the process before the tick of its unplug.
-            expected = self.plugs.ending(board) or board in self.plugs.unplug_queued
-            self.plugs.end(board)
-            self.driver.remove(board, "unplugged" if expected else "died")
-            if not expected and not self.control.ended:
-                tick = self.driver.plant.tick
-                self.console.log(f"{joint} died at tick {tick}; continuing without it")
+            self._remove_present(board, is_restart=is_restart and not self.control.ended)
+
+    def _remove_present(self, board: int, *, is_restart: bool) -> None:
+        """Remove a board whose process has left the run, as an unplug or as a death."""
+        plugs, now_s = self.plugs, time.monotonic()
+        # In a paused run, the user may end the process before the tick of its unplug.
+        requested = plugs.ending(board) or board in plugs.unplug_queued
+        plugs.end(board)
+        if requested:
+            self.driver.remove(board, "unplugged")
+            if board in self._standing_by:
+                plugs.self_unplugged_s[board] = now_s
+        elif plugs.hot_plug:
+            self._hot_unplug(board)
+        elif is_restart:
+            self.driver.remove(board, "unplugged")
+            plugs.restarting.add(board)
+            plugs.begin(board, "plug", now_s)
+            self._log_instruction(board, "plug")
+        else:
+            self._remove_dead(board)
+
+    def _hot_unplug(self, board: int) -> None:
+        pace = self.watch.pace
+        # A run that is about to pause may not open another tick for long.
+        if isinstance(self.driver, Lockstep) and pace is not None and pace.held_at_tick is None:
+            self.driver.unplug_midway(board)
+        else:
+            self.driver.remove(board, "unplugged")
+        self._log_departure(board, "was unplugged")
+
+    def _remove_dead(self, board: int) -> None:
+        self.driver.remove(board, "died")
+        self._log_departure(board, "died")
+
+    def _log_departure(self, board: int, change: str) -> None:
+        if not self.control.ended:
+            joint, tick = self.joints[board], self.driver.plant.tick
+            self.console.log(f"{joint} {change} at tick {tick}; continuing without it")
 
 
 def _decode_enrolment_query(query: zenoh.Query) -> EnrolmentRequest:

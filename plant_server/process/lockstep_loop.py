@@ -80,9 +80,22 @@ class PlantLockstepLoop:
     def _between_ticks(self) -> None:
         """Apply the command that is due, and admit or remove boards, between two ticks."""
         plant, boards = self.lockstep.plant, self.boards
+        if boards.plugs.restarting:
+            self._do_housekeeping()
+            boards.wait_for_restarts()
+        self._apply_command()
+        while plant.command_queue.continues(plant.tick):
+            self._apply_command()
+        boards.admit_connected()
+
+    def _apply_command(self) -> None:
+        plant, boards = self.lockstep.plant, self.boards
         match boards.begin():
             case None:
                 pass
+            case Unplug(board) if board in self.lockstep.departing:  # Its process has ended.
+                boards.plugs.end(board)
+                self.lockstep.remove(board, "unplugged")
             case Unplug(board) if plant.roster.present(board):
                 self._do_housekeeping()
                 boards.kill(board)
@@ -92,7 +105,6 @@ class PlantLockstepLoop:
                 boards.start(board)
                 if boards.wait_until_connected(board):
                     boards.admit(board)
-        boards.admit_connected()
 
     def _tick(self) -> None:
         lockstep, boards = self.lockstep, self.boards

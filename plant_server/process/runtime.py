@@ -68,6 +68,10 @@ class PlantOptions(NamedTuple):
     """A file with additional Zenoh settings."""
     priority: bool = False
     """Whether the run uses realtime scheduling."""
+    hot_plug: bool = False
+    """Whether the end of a board's process is an unplug instead of a death."""
+    input_ended: Callable[[], bool] = lambda: False
+    """Returns whether the process at the other end of standard input has gone."""
 
 
 class StoppableBoards(BoardProcesses):
@@ -78,6 +82,7 @@ class StoppableBoards(BoardProcesses):
     """
 
     _stopping = False
+    input_ended: Callable[[], bool] = staticmethod(lambda: False)
 
     def handle(self, event: "zenoh.Sample | Event") -> None:
         """Handle an event. Raises `StoppedError` once, after the reply to a stop order."""
@@ -88,8 +93,16 @@ class StoppableBoards(BoardProcesses):
             raise StoppedError
 
     def announce_end(self, reason: str, timeout_s: float) -> None:
-        """Announce the end of the run; a stop order has no effect from here on."""
+        """Announce the end of the run; a stop order has no effect from here on.
+
+        To the user, the launcher is the plant. If it was killed, the boards that were started by
+        hand get no announcement, so that they wait for a new plant.
+        """
         self._stopping = True
+        has_manual_boards = not self.plugs.launched or self.plugs.started_by_hand
+        is_orphan = self.console.launcher is not None and self.input_ended()
+        if reason == STOPPED and is_orphan and has_manual_boards:
+            return
         super().announce_end(reason, timeout_s)
 
 
@@ -147,6 +160,8 @@ class PlantRuntime:
         self.plant.run_id = enrolment.run_id
         for board in all_boards:
             boards.admit(board)
+        if boards.plugs.hot_plug:  # From here on, a launcher must not take an exit for an error.
+            boards.console.send("0 0.0")
         if not boards.console.launches:
             boards.console.log(f"the run begins: {', '.join(boards.joints[: len(all_boards)])}")
 
@@ -182,7 +197,7 @@ def assemble(
     recorder = None if writer is None else Recorder(writer, enrolment)
     console = Console(sys.stdout if options.progress else None, by_hand=options.by_hand)
     start_command = None if console.launches else options.start_command
-    plugs = Plugs(scenario.joints, start_command, options.plug_within_s)
+    plugs = Plugs(scenario.joints, start_command, options.plug_within_s, hot_plug=options.hot_plug)
     event_log = EventLog(
         EventFormatter.from_scenario(scenario), console.write, LinkTraces(scenario)
     )
@@ -190,6 +205,7 @@ def assemble(
     pace = options.pace or scenario.run.pace
     driver = Lockstep(plant) if config.cadence is None else RealtimeDriver(plant)
     boards = StoppableBoards(network, enrolment, driver, *parts)
+    boards.input_ended = options.input_ended
     if not console.launches:  # A launcher starts the stated program, whatever that is.
         boards.expected_programs = scenario.rig.commands
     if isinstance(driver, Lockstep):

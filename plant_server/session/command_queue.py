@@ -16,7 +16,15 @@ from typing import NamedTuple
 
 from plant_server.session.config import PlantConfig
 from protocol.robot.clocks import Clock
-from protocol.robot.events import LinkCommand, Plug, Plugging, Ready, Scheduled, boards_of
+from protocol.robot.events import (
+    LinkCommand,
+    MidwayUnplug,
+    Plug,
+    Plugging,
+    Ready,
+    Scheduled,
+    boards_of,
+)
 from protocol.robot.link_stack import LinkStack
 from protocol.robot.modules import Attach
 
@@ -142,6 +150,11 @@ class CommandQueue:
                 for command in stack.apply(entry.command)
             ]
         return None
+
+    def continues(self, tick: int) -> bool:
+        """Return whether the next command joins this tick's: any number of boards can be killed."""
+        first = self._entries[0] if self._entries else None
+        return first is not None and first.tick <= tick and isinstance(first.command, MidwayUnplug)
 
     def _due_place(self, tick: int, busy: Collection[int]) -> int | None:
         blocked: set[int] = set()

@@ -19,7 +19,8 @@ from typing import cast
 from plant_server.session.plant import Plant
 from plant_server.session.record import TickRecord
 from plant_server.session.telemetry import Failure
-from protocol.robot.events import DepartureCause, FrameWaived
+from plant_server.session.termination import late_death
+from protocol.robot.events import DepartureCause, FrameWaived, MidwayUnplug
 from protocol.wire.frames import Observation, ProtocolError, decode, encode
 from protocol.wire.trace import HeardFrame
 
@@ -35,6 +36,8 @@ class Lockstep:
         """The observation of each board in the open tick; empty between two ticks."""
         self._leaving: dict[int, DepartureCause] = {}
         """Boards that left after replying in the open tick, with the reasons."""
+        self.departing: set[int] = set()
+        """Unplugged boards that stay on the roster until the next tick has been opened."""
 
     @property
     def waiting(self) -> bool:
@@ -49,12 +52,26 @@ class Lockstep:
     def remove(self, board: int, why: DepartureCause) -> None:
         """Remove a board from the roster: at once, or after the tick if it has replied (S5)."""
         if not self.plant.roster.present(board):
+            self.plant.events += late_death(board, why)
+            return
+        if not self._observations and MidwayUnplug(board) in self.plant.events:
+            self.departing.add(board)
             return
         if self._observations and self._answers[board]:
             self._leaving.setdefault(board, why)
             return
         self._answers[board] = b""
         self.plant.remove(board, why, midway=bool(self._observations))
+
+    def unplug_midway(self, board: int) -> None:
+        """Remove a board during the first tick that it has not answered.
+
+        A saved scenario can repeat any number of these in one tick, but only one other command.
+        """
+        if self._observations and not self._answers[board]:
+            self.remove(board, "unplugged")
+        else:
+            self.departing.add(board)
 
     def waive_frame(self, sender: int, receiver: int) -> bytes:
         """Waive a link frame in the open tick; return the receiver's updated observation.
@@ -100,7 +117,11 @@ class Lockstep:
         for board in order or self._boards:
             if self._answers[board] is None:
                 observation = self._observations[board] = plant.observation(board)
-                yield board, observation
+                if board not in self.departing:
+                    yield board, observation
+        while self.departing:
+            self.departing.remove(board := min(self.departing))
+            self.remove(board, "unplugged")
 
     def receive_torque(self, board: int, payload: bytes) -> bool:
         """Receive a torque frame; return whether it is the board's first valid reply."""

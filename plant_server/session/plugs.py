@@ -5,6 +5,10 @@ Rule 1: every wait has a timeout. It is longer for the user, who must read the i
 Rule 2: a failed attempt is reported with its reason until the next attempt, and again when the run
         ends.
 Rule 3: this state depends on the wall clock, so it is not recorded. Admissions and departures are.
+Rule 4: with `hot_plug`, the end of a board's process is an unplug, and nothing waits for a plug.
+Rule 5: a script for release 0.4.0 ends and restarts the process of a board that it has unplugged.
+        A board that unplugs itself may be back by then. The first end of its process within the
+        timeout is therefore an unplug too, and becomes a death if no successor enrols.
 """
 
 from collections import Counter
@@ -43,8 +47,11 @@ class Plugs:
         joints: list[str],
         start_command: Callable[[str], str] | None = None,
         within_s: float | None = None,
+        *,
+        hot_plug: bool = False,
     ) -> None:
         self.joints = joints
+        self.hot_plug = hot_plug
         self.launched = start_command is None
         self.within_s = within_s or (LAUNCHER_WITHIN_S if self.launched else MANUAL_WITHIN_S)
         self.failures: dict[int, FailedPlug] = {}
@@ -60,6 +67,10 @@ class Plugs:
         """Boards whose process the launcher did not start, and cannot end."""
         self.is_automatic: Callable[[int, PlugAction], bool] = lambda _board, _action: False
         """Whether a board that was started by hand carries out an action without the user."""
+        self.self_unplugged_s: dict[int, float] = {}
+        """The time at which each board's current process last unplugged itself (rule 5)."""
+        self.restarting: set[int] = set()
+        """Boards whose process has ended under rule 5, and has no successor yet."""
         self._start_command = start_command
         self._waits: dict[int, Wait] = {}
 
@@ -77,11 +88,19 @@ class Plugs:
         return board in self._waits and self._waits[board].action == "unplug"
 
     def request(self, board: int, action: PlugAction) -> str | None:
-        """Note a client's request; return the instruction for the user, if one is needed."""
+        """Note a client's request; return the instruction for the user.
+
+        It is empty if the board carries the request out itself, and None if a launcher does.
+        """
         self.failures.pop(board, None)
         if action == "unplug":
             self.unplug_queued.add(board)
-        return self.instruction(board, action)
+        return "" if self.is_automatic(board, action) else self.instruction(board, action)
+
+    def take_restart(self, board: int, now_s: float) -> bool:
+        """Note the end of a board's process; return whether rule 5 applies to it."""
+        since_s = self.self_unplugged_s.pop(board, None)
+        return since_s is not None and now_s - since_s < self.within_s
 
     def begin(self, board: int, action: PlugAction, now_s: float) -> None:
         """Start the timeout for a plug or unplug."""

@@ -23,6 +23,7 @@ from plant_server.hardware.actuators import SAFE_TORQUE_NM
 from plant_server.session.plant import Plant
 from plant_server.session.record import TickRecord
 from plant_server.session.telemetry import Failure
+from plant_server.session.termination import late_death
 from protocol.robot.events import DepartureCause, FreshTorque, StaleTorque
 from protocol.wire.frames import NO_TICK, ProtocolError, Reason, TorqueFrame
 from protocol.wire.trace_differences import TraceSummary
@@ -63,6 +64,8 @@ class RealtimeDriver:
         if self.plant.roster.present(board):
             self.plant.remove(board, why, midway=False)
             self._expired_unseen.discard(board)
+        else:
+            self.plant.events += late_death(board, why)
 
     def open(self) -> Iterator[tuple[int, bytes]]:
         """Open the tick and yield the observations of the boards whose period starts in it."""

@@ -3,7 +3,8 @@
 Rule 1: plant, in-process run and launcher take their exit codes from `RUN_ENDS`, from which the
         manual's table is also generated.
 Rule 2: a fall or divergence takes precedence over lost boards, and a death over a fault.
-Rule 3: a board that a scenario or a control client unplugs does not count as dead.
+Rule 3: a board that a scenario or a control client unplugs does not count as dead. With
+        `--hot-plug`, neither does one whose process ends.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -12,7 +13,7 @@ from typing import Literal, NamedTuple
 
 from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, FELL, STOPPED
 from protocol.process.exit_codes import ExitCode
-from protocol.robot.events import BoardFault, Departure, Event, MidwayDeparture
+from protocol.robot.events import BoardFault, Departure, DepartureCause, Event, MidwayDeparture
 
 Boards = Literal["any", "died", "failed", "well"]
 LINES_MAX = 8
@@ -113,6 +114,11 @@ class BoardLosses(NamedTuple):
 
 
 DIED = "died"
+
+
+def late_death(board: int, why: DepartureCause) -> list[Event]:
+    """Return the events for removing an absent board: its death, if it has failed to restart."""
+    return [Departure(board, why)] if why == DIED else []
 
 
 def is_loss(event: Event) -> bool:

@@ -132,12 +132,13 @@ def ignore_signals() -> None:
 
 def stop_at_end_of_input(
     on_line: Callable[[str], None] = lambda _line: None, *, forced: bool = True
-) -> None:
+) -> threading.Event:
     """Stop this process when its standard input closes, e.g. because its parent died.
 
     Until then, each input line is passed to `on_line` on a background thread. If `forced`, the
-    process has only `STOP_TIMEOUT_S` to clean up.
+    process has only `STOP_TIMEOUT_S` to clean up. The returned event is set before the stop.
     """
+    ended = threading.Event()
 
     def watch() -> None:
         partial_line = b""
@@ -145,12 +146,14 @@ def stop_at_end_of_input(
             *lines, partial_line = (partial_line + content).split(b"\n")
             for line in lines:
                 on_line(line.decode("utf-8", "replace"))
+        ended.set()
         os.kill(os.getpid(), signal.SIGTERM)
         if forced:
             time.sleep(STOP_TIMEOUT_S)
             os._exit(signal.SIGTERM)
 
     threading.Thread(target=watch, name="lifeline", daemon=True).start()
+    return ended
 
 
 @contextmanager

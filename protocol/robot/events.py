@@ -276,6 +276,10 @@ class Unplug(_Array, frozen=True, tag="unplug"):
     board: Board
 
 
+class MidwayUnplug(Unplug, frozen=True, tag="unplug_midway"):
+    """Command that removes a board after the tick's observations, as if its process were killed."""
+
+
 class Plug(_Array, frozen=True, tag="plug"):
     """Command that plugs in a board."""
 
@@ -398,6 +402,7 @@ Command = (
     | Plugging
     | Attach
     | SidewaysPush
+    | MidwayUnplug
 )
 """The events that scenarios and control clients may request."""
 Scheduled = Command | Ready

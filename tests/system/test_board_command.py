@@ -82,7 +82,7 @@ def test_an_unplugged_board_stays_out_until_it_is_plugged_or_replaced(make_rig, 
 
     unplug()
     assert "decmesh plug knee" in output_of(knee)
-    assert "to_do" not in json.loads(decmesh("plug", "knee", "--json", "--rig", rig.address).stdout)
+    assert not json.loads(decmesh("plug", "knee", "--json", "--rig", rig.address).stdout)["to_do"]
     tick = wait(rig)["tick"]
     eventually(lambda: status_of(rig.address)["tick"] > tick + 30)  # Counters are sent in rotation.
     board = status_of(rig.address)["boards"][1]

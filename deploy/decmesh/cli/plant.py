@@ -34,7 +34,7 @@ from decmesh.cli.options.run_shortcuts import (
 )
 from decmesh.cli.options.strict import AllowOption, GateOptions, StrictOption
 from decmesh.cli.recorded_run import run_and_record
-from decmesh.cli.run import ReportOption, zenoh_options
+from decmesh.cli.run import HotPlugOption, ReportOption, zenoh_options
 from decmesh.cli.run_printing import VerboseOption, run_and_print
 from decmesh.cli.run_verdict import exit_code, with_junit
 from decmesh.cli.scenarios import complete_name
@@ -116,6 +116,7 @@ def plant(
     progress: ProgressOption = False,
     by_hand: ByHandOption = False,
     lifeline: LifelineOption = False,
+    hot_plug: HotPlugOption = False,
     verbose: VerboseOption = False,
 ) -> None:
     """Start the plant, which simulates the body once every joint has a board.
@@ -133,6 +134,7 @@ def plant(
     _print_notes(source, settings, pace)
     options = program_options(pace=pace, patience=patience, plug_within=plug_within, hold=hold)
     options += program_options(zenoh_config=zenoh_config, realtime_priority=realtime_priority)
+    options += program_options(hot_plug=hot_plug)
     needs_results = bool(is_test or resolved.requirements or out_folder or as_json or report)
     _check_outputs(spool, out_folder, progress=progress, needs_results=needs_results)
     if not progress:

@@ -2,12 +2,12 @@
 
 import os
 import signal
-from contextlib import suppress
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
+from decmesh.cli.board_folder import enter_board_folder
 from decmesh.cli.options.program_options import (
     LifelineOption,
     PriorityOption,
@@ -92,16 +92,16 @@ def _become_board(arguments: list[str]) -> None:
 
 
 def _join_plant(joint: str, selector: Text) -> list[str]:
-    """Wait for a plant, change to its directory, and return the options for its scenario."""
+    """Wait for a plant, choose the working folder, and return the options for its scenario."""
     from decmesh.launch.waiting import wait_for_plant
 
     entry = wait_for_plant(joint, selector, log)
     address = f"{entry['host']}:{entry['base_port']}"
     log(f"joining the plant at {address} ({entry['scenario']})")
-    with suppress(OSError):  # Only custom code with relative paths needs the directory.
-        os.chdir(entry.get("directory", os.curdir))
     if "board_options" in entry:
-        return list(entry["board_options"])
+        options = list(entry["board_options"])
+        enter_board_folder(joint, options[1], Path(entry.get("directory", os.curdir)))
+        return options
     if (file := Path(entry["run"]) / SCENARIO).is_file():  # The launcher of an earlier release.
         return ["--scenario", str(file)]
     raise typer.BadParameter(f"the scenario of the plant at {address} is unknown; add --scenario")

@@ -103,6 +103,13 @@ PaceOption = Annotated[
 ByHandOption = Annotated[
     bool, typer.Option("--by-hand", help="Start only the plant; start each board yourself.")
 ]
+HotPlugOption = Annotated[
+    bool,
+    typer.Option(
+        "--hot-plug",
+        help="You will stop and start boards: the end of a process is an unplug, not a death.",
+    ),
+]
 LiveOption = Annotated[
     bool,
     typer.Option("--live", help="Show the run in a browser; --pace defaults to 1."),
@@ -160,6 +167,7 @@ def run(
     gdb: GdbOption = None,
     rate: RateOption = None,
     realtime_priority: PriorityOption = False,
+    hot_plug: HotPlugOption = False,
     verbose: VerboseOption = False,
 ) -> None:
     """Run a scenario, as separate processes over Zenoh or in a single process.
@@ -181,12 +189,17 @@ def run(
     _check_launch(
         twin=twin, by_hand=by_hand, namespaces=namespaces, clients=bool(zenoh_config or live)
     )
+    if twin and hot_plug:
+        raise typer.BadParameter(
+            "--twin has no board processes to stop and cannot be combined with --hot-plug"
+        )
     _print_notes(source, overrides, pace, rate, twin=twin)
     losses = _checked_losses(resolved, cable_loss or [], namespaces=namespaces)
     target = gdb_target(resolved, gdb, patience=patience, by_hand=by_hand, namespaces=namespaces)
     check_emulation(resolved)
     options = _plant_options(resolved, patience, zenoh_config, pace, live=live)
     options += _priority_options(resolved) if realtime_priority else []
+    options += ["--hot-plug"] if hot_plug else []
     folder = new_folder(out_folder, resolved.name)
     launch = partial(run_and_record, resolved, label=resolved.name, twin=twin, by_hand=by_hand)
     launch = partial(launch, namespaces=namespaces, cable_losses=losses, plant_options=options)

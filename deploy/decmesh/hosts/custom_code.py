@@ -50,6 +50,8 @@ class CustomCode:
     def __init__(self, sources: Sequence[Source]) -> None:
         self.files: dict[str, bytes] = {}
         """File contents by path in the board's folder."""
+        self.working_files: set[str] = set()
+        """The data files that the code names in the working folder, whether included or not."""
         self.libraries: set[str] = set()
         self.needs_all_packages = False
         """Whether the code imports a decmesh package that boards do not normally have."""
@@ -136,6 +138,8 @@ class CustomCode:
                 for folder in folders
                 if os.path.isfile(base / folder / name)  # noqa: PTH113 - tolerates overlong names
             ]
+            paths = (os.path.normpath(Path(folder, name)) for folder in folders)
+            self.working_files.update(filter(os.path.isfile, paths))
             portable = [(file, target) for file, target in matches if _is_portable(file, target)]
             for file, target in portable:
                 self._add(target, file.read_bytes())

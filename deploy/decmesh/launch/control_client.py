@@ -217,7 +217,7 @@ class ControlClient:
             )
             raise LiveError(ExitCode.BAD_INPUT, line)
         reply = self._request(request)
-        if isinstance(command, Plug | Attach) and "to_do" not in reply:
+        if isinstance(command, Plug | Attach) and not reply.get("to_do"):
             self._wait_for_plug(command.board, reply["tick"])
         return reply
 

@@ -130,13 +130,16 @@ class Twin(Generic[F]):
 
     def apply_hotplug(self, plug: Callable[[int], None]) -> None:
         """Between two ticks, remove a board or call `plug` for one, as the plant requests."""
-        match self.lockstep.plant.begin():
-            case None:
-                pass
-            case Unplug(board):
-                self.remove(board, "unplugged")
-            case Plug(board):
-                plug(board)
+        plant, is_due = self.lockstep.plant, True
+        while is_due:
+            match plant.begin():
+                case None:
+                    pass
+                case Unplug(board):
+                    self.remove(board, "unplugged")
+                case Plug(board):
+                    plug(board)
+            is_due = plant.command_queue.continues(plant.tick)
 
     def step_python_board(self, firmware: Board, observation: Observation) -> Actuation:
         """Step a Python board and pass its output to the plant."""

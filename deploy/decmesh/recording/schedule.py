@@ -1,8 +1,9 @@
 """The scheduled commands that reproduce the events of a lockstep run.
 
-A board that exited becomes an `Unplug`, one that arrived by itself a `Plug`, and a `Plug` that
-failed is dropped. The plant applies one command per tick and schedules the end of each start-up
-itself, so the result is run through its command queue and compared with the recording.
+A board that exited becomes an `Unplug` or a `MidwayUnplug`, one that arrived by itself a `Plug`,
+and a `Plug` that failed is dropped. The plant applies one command per tick and schedules the end of
+each start-up itself, so the result is run through its command queue and compared with the
+recording.
 """
 
 from collections.abc import Iterator, Sequence
@@ -20,9 +21,11 @@ from protocol.robot.events import (
     Event,
     FrameWaived,
     MidwayDeparture,
+    MidwayUnplug,
     Plug,
     Plugging,
     Ready,
+    Scheduled,
     Unplug,
 )
 from protocol.robot.modules import Attach, ModuleRejection
@@ -44,7 +47,7 @@ def schedule_of(events: Sequence[tuple[int, Event]], scenario: Scenario, end_tic
     first_tick = -plant_config(scenario).warm_up_ticks
     events = [
         (tick, event)
-        for tick, event in events
+        for tick, event in _without_late_deaths(events)
         if not (tick == first_tick and isinstance(event, Admission))
     ]
     commands = [(max(tick, 0), command) for tick, command in _commands(events, scenario)]
@@ -65,12 +68,23 @@ def schedule_of(events: Sequence[tuple[int, Event]], scenario: Scenario, end_tic
     return Schedule(commands, f"not exact from {at_s:.10g} s ({text}): {reason}")
 
 
+def _without_late_deaths(events: Sequence[tuple[int, Event]]) -> Iterator[tuple[int, Event]]:
+    """Omit the second departure of a board that failed to restart, which changes no motion."""
+    absent = set[int]()
+    for tick, event in events:
+        if isinstance(event, Admission):
+            absent.discard(event.board)
+        elif isinstance(event, Departure | MidwayDeparture):
+            if event.board in absent:
+                continue
+            absent.add(event.board)
+        yield tick, event
+
+
 def _unschedulable(event: Event, scenario: Scenario) -> str | None:
-    if isinstance(event, MidwayDeparture):
-        return "the board left in the middle of a tick, and the file unplugs it earlier"
     if isinstance(event, FrameWaived):
         return "the frame was lost on the real network, and the file delivers it"
-    if isinstance(event, Departure) and event.why != "unplugged":
+    if isinstance(event, Departure | MidwayDeparture) and event.why != "unplugged":
         detached = "the module stayed attached without its board, and the file detaches it"
         return detached if event.board in scenario.sockets else None
     return None
@@ -105,14 +119,18 @@ def _uncommanded(
 ) -> Iterator[Command]:
     """Yield the command for a board that joined or left without one."""
     if not isinstance(event, Admission):
-        if Unplug(event.board) not in same_tick:
-            yield Unplug(event.board)
+        if not any(isinstance(other, Unplug) and other.board == event.board for other in same_tick):
+            yield _unplug_of(event)
     elif all(
         other.board != event.board
         for other in same_tick
         if isinstance(other, Plug | Ready | Attach)
     ):
         yield Plug(event.board)
+
+
+def _unplug_of(event: Departure | MidwayDeparture) -> Unplug:
+    return Unplug(event.board) if isinstance(event, Departure) else MidwayUnplug(event.board)
 
 
 def _start_up_ticks(scenario: Scenario, board: int, tick: int) -> int:
@@ -133,7 +151,7 @@ def _effect(event: Event) -> Event | None:
     if isinstance(event, Admission):
         return Plug(event.board)
     if isinstance(event, Departure | MidwayDeparture):
-        return Unplug(event.board)
+        return _unplug_of(event)
     if isinstance(event, Command) and not isinstance(event, Plugging | Attach):
         return event
     return None
@@ -145,9 +163,7 @@ def _simulated_effects(
     """Yield the effects of a schedule as the plant would apply it."""
     queue = CommandQueue(list(commands))
     start_up, present = StartUp(plant_config(scenario), queue), set(scenario.built_in)
-    for tick in range(end_tick):
-        if (command := queue.due(tick)) is None:
-            continue
+    for tick, command in _executed(queue, end_tick):
         if not isinstance(command, Plugging | Ready | Attach):
             yield tick, command
             continue
@@ -165,3 +181,11 @@ def _simulated_effects(
                     yield tick, command
             case _:
                 assert_never(command)
+
+
+def _executed(queue: CommandQueue, end_tick: int) -> Iterator[tuple[int, Scheduled]]:
+    for tick in range(end_tick):
+        command = queue.due(tick)
+        while command is not None:
+            yield tick, command
+            command = queue.due(tick) if queue.continues(tick) else None

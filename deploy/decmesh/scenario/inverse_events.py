@@ -183,6 +183,8 @@ def _board_event_keys(command: JointCommand, tick_ms: float) -> Table:
             if protected:
                 table["protected"] = True
             return table | ({"duration_s": duration(ticks, tick_ms / 1e3)} if ticks else {})
+        case events.MidwayUnplug():
+            return {"do": "unplug", "mid_tick": True}
         case events.Plug() | events.Unplug():
             return {"do": events.tag_of(command)}
         case Attach(_, line):

@@ -540,5 +540,5 @@ def send_command(
     if "waits_for" in reply:
         line += f"; tick {reply['open_tick']} waits for {', '.join(reply['waits_for'])}"
     print_reply(line)
-    if "to_do" in reply:
+    if reply.get("to_do"):
         print_reply(f"then {reply['to_do']}")

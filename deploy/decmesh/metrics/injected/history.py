@@ -101,7 +101,9 @@ class FaultHistory:
                 if (first_tick := since.pop(event.board, tick)) < tick:
                     self.presence[event.board].append(Interval(first_tick, tick))
                 if event.why != "unplugged" or event.board not in self.scenario.sockets:
-                    absent[event.board] = Outage(max(tick, 0), NEVER, event.board, event.why)
+                    outage = Outage(max(tick, 0), NEVER, event.board, event.why)
+                    # A board that fails to restart departs twice: unplugged, then dead.
+                    absent[event.board] = absent.get(event.board, outage)._replace(why=event.why)
         self.outages += absent.values()
         for board, first_tick in since.items():
             self.presence[board].append(Interval(first_tick, NEVER))

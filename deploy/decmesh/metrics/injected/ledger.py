@@ -20,7 +20,7 @@ from decmesh.metrics.injected.motor_faults import unreached_limits
 from decmesh.metrics.injected.obstacles import MASKS, Effects, Obstacle, link_fault_name
 from decmesh.metrics.injected.part_history import PartFault
 from decmesh.metrics.injected.rest import first_holder_motion_tick, first_motion_tick, rests_through
-from decmesh.metrics.injected.unplugs import unplug_ticks
+from decmesh.metrics.injected.unplugs import UnplugTicks, uncommanded_unplugs, unplug_ticks
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE
@@ -173,15 +173,21 @@ class Ledger:
     def _outages(self) -> Iterator[InjectedFault]:
         run = self._run
         for position, unplug in unplug_ticks(run.scenario, run.events).items():
-            tick, command = run.events[position]
+            _, command = run.events[position]
             assert isinstance(command, Unplug)
-            effect: Interval | str = KEPT_RUNNING
-            if unplug.departed is not None:
-                effect = Interval(unplug.departed, unplug.admitted or run.end_tick)
-            name, ticks = self._name(tick, command), Interval(tick, unplug.plugged or NEVER)
-            yield InjectedFault(
-                FaultKind.OUTAGE, name, command, command.board, ticks, *_outcome(effect)
-            )
+            yield self._outage(command, unplug)
+        for board, unplug in uncommanded_unplugs(run.scenario, run.events):
+            yield self._outage(Unplug(board), unplug)
+
+    def _outage(self, command: Unplug, unplug: UnplugTicks) -> InjectedFault:
+        effect: Interval | str = KEPT_RUNNING
+        if unplug.departed is not None:
+            effect = Interval(unplug.departed, unplug.admitted or self._run.end_tick)
+        tick = unplug.requested
+        name, ticks = self._name(tick, command), Interval(tick, unplug.plugged or NEVER)
+        return InjectedFault(
+            FaultKind.OUTAGE, name, command, command.board, ticks, *_outcome(effect)
+        )
 
     def _pending(self) -> Iterator[InjectedFault]:
         """Yield the cuts and outages that were still in the plant's queue at the end."""

@@ -69,6 +69,25 @@ def unplug_ticks(scenario: Scenario, timeline: Timeline) -> dict[int, UnplugTick
     return unplugs
 
 
+def uncommanded_unplugs(scenario: Scenario, timeline: Timeline) -> list[tuple[int, UnplugTicks]]:
+    """Return each board that was unplugged by the end of its process alone, with the ticks."""
+    commanded, found = set[int](), []
+    latest: dict[int, UnplugTicks] = {}
+    for tick, event in timeline:
+        if isinstance(event, Unplug):
+            commanded.add(event.board)
+        elif isinstance(event, Admission):
+            commanded.discard(event.board)
+            if unplug := latest.pop(event.board, None):
+                unplug.plugged = unplug.admitted = max(tick, 0)
+        elif isinstance(event, Departure | MidwayDeparture) and event.why == "unplugged":
+            is_outage = event.board not in scenario.sockets  # A module is only detached.
+            if is_outage and event.board not in commanded:
+                latest[event.board] = UnplugTicks(max(tick, 0), departed=max(tick, 0))
+                found.append((event.board, latest[event.board]))
+    return [(board, unplug) for board, unplug in found if unplug.admitted != 0]  # Not in warm-up.
+
+
 def abandoned_unplugs(scenario: Scenario, timeline: Timeline) -> set[int]:
     """Return the positions of the unplugs that did not end their board's process."""
     unplugs = unplug_ticks(scenario, timeline)

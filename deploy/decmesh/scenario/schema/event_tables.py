@@ -260,6 +260,8 @@ class PlugTable(EventTable):
     """Module for an empty socket: a file, a built-in module's name, or the file's keys."""
     duration_s: Seconds | None = None
     """For unplug: time until the board or module is plugged in again. Default: never."""
+    mid_tick: bool = False
+    """For unplug in lockstep: leave during the tick, as a killed process does; `save` writes it."""
 
     @model_validator(mode="after")
     def _check_keys(self) -> Self:
@@ -269,6 +271,8 @@ class PlugTable(EventTable):
             )
         if self.module is not None and (self.do == "unplug" or self.link is not None):
             raise ValueError("module is not allowed with unplug or with link; remove one of them")
+        if self.do == "plug" and self.mid_tick:
+            raise ValueError("mid_tick is not allowed with plug; move it to the unplug event")
         if self.do == "plug" and self.duration_s is not None:
             raise ValueError("duration_s is not allowed with plug; move it to the unplug event")
         return self
@@ -559,6 +563,8 @@ def _resolved_command(text: str, context: EventContext) -> Command:
 
 def _plug_command(event: PlugTable, context: EventContext) -> events.Plugging | Attach:
     board = _index(event.joint, context.joints, "joint")
+    if event.mid_tick:
+        return events.MidwayUnplug(board)
     if event.module is None:
         return events.Plug(board) if event.do == "plug" else events.Unplug(board)
     if board not in context.sockets or context.read_module is None:

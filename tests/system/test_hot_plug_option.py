@@ -1,0 +1,136 @@
+"""`--hot-plug`: the end of a board's process is an injected unplug. Also the restart of a plant."""
+
+import json
+import signal
+from pathlib import Path
+
+import pytest
+
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.recording.reading import read_recording
+from protocol.process.exit_codes import ExitCode
+from tests.commands import decmesh
+from tests.system.lan import IMMOVABLE, REALTIME
+from tests.system.rig import TIMEOUT_S, eventually, full_speed, output_of, status_of
+
+BRAKED = "unattended.how=braked"
+JOINTS = "ankle", "knee", "hip"
+
+
+@pytest.fixture
+def make_rig(make_rig, tmp_path, monkeypatch):
+    """Reserve ports, then hide that reservation and the robots of other tests."""
+
+    def make(*settings):
+        rig = make_rig(*settings)
+        monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
+        monkeypatch.chdir(tmp_path)
+        return rig
+
+    return make
+
+
+def start(rig, *options):
+    plant = rig.start("decmesh", "plant", str(rig.file), "--out=out", *options)
+    boards = {joint: rig.start("decmesh", "board", joint) for joint in JOINTS}
+    eventually(lambda: "the run begins" in output_of(plant))
+    return plant, boards
+
+
+def control(rig, *words):
+    result = decmesh(*words, "--rig", rig.address)
+    assert result.returncode == ExitCode.OK, result.stderr
+
+
+def reach(rig, tick):
+    eventually(lambda: status_of(rig.address)["tick"] >= tick)
+
+
+def summary():
+    return json.loads(Path("out/summary.json").read_text())
+
+
+def test_killed_boards_are_unplugs_that_save_exactly(make_rig):
+    rig = make_rig(BRAKED, "run.duration_s=1")
+    plant, boards = start(rig, "--hot-plug", "--pace=0.01")
+    reach(rig, 10)
+    for joint in ("knee", "hip"):
+        boards[joint].send_signal(signal.SIGSTOP)
+    eventually(lambda: status_of(rig.address)["late"])
+    boards["knee"].kill()
+    boards["hip"].kill()
+    eventually(lambda: output_of(plant).count("was unplugged") == 2)
+    control(rig, "pause")
+    knee, hip = (rig.start("decmesh", "board", joint) for joint in ("knee", "hip"))
+    eventually(lambda: all("enrolled" in output_of(board) for board in (knee, hip)))
+    control(rig, "resume")
+    eventually(lambda: output_of(plant).count("is back") == 2)
+    hip.terminate()  # It never returns.
+    eventually(lambda: output_of(plant).count("was unplugged") == 3)
+    full_speed(rig.address, plant)
+    assert plant.wait(TIMEOUT_S) == ExitCode.OK, output_of(plant)
+    assert summary()["deaths"] == []
+    analysis = RunAnalysis(read_recording(Path("out")))
+    assert analysis.follow_up.simulated_s == 20
+    assert sorted(fault.board for fault in analysis.ledger.applied) == [1, 2, 2]
+    assert decmesh("replay", "out").returncode == ExitCode.OK
+    assert decmesh("save", "out", "--out=saved.toml").returncode == ExitCode.OK
+    assert "not exact" not in Path("saved.toml").read_text()
+    decmesh("run", "saved.toml", "--out=again")
+    again = json.loads(Path("again/summary.json").read_text())
+    assert again["state_sha256"] == summary()["state_sha256"]
+    assert decmesh("replay", "again").returncode == ExitCode.OK
+
+
+def test_a_fall_after_a_hot_unplug_fails_and_is_explained(make_rig):
+    rig = make_rig("run.duration_s=5")
+    plant, boards = start(rig, "--hot-plug", "--pace=0.01")
+    reach(rig, 10)
+    boards["knee"].kill()
+    full_speed(rig.address, plant)
+    assert plant.wait(TIMEOUT_S) == ExitCode.FELL
+    assert "knee" in decmesh("explain", "out").stdout
+
+
+def test_without_the_option_the_verdict_names_it(make_rig):
+    rig = make_rig(BRAKED, "run.duration_s=0.5")
+    plant, boards = start(rig, "--pace=0.01")
+    boards["hip"].kill()
+    full_speed(rig.address, plant)
+    assert plant.wait(TIMEOUT_S) == ExitCode.PEER_LOST
+    assert "--hot-plug" in summary()["reasons"][0]["message"]
+
+
+def test_an_in_process_run_is_rejected():
+    result = decmesh("run", "paper", "--twin", "--hot-plug")
+    assert result.returncode == ExitCode.BAD_INPUT
+    assert "--hot-plug" in result.stderr
+
+
+def test_the_boards_of_a_killed_plant_wait_for_another(make_rig):
+    plant, boards = start(make_rig(), "--pace=0.05")
+    plant.kill()
+    assert [board.wait(TIMEOUT_S) for board in boards.values()] == [ExitCode.PEER_LOST] * 3
+
+
+@pytest.mark.parametrize("restarts", [True, False])
+@pytest.mark.parametrize("mode", ["lockstep", "realtime"])
+def test_an_exit_after_an_unplug_is_a_death_only_without_a_successor(make_rig, mode, restarts):
+    realtime = REALTIME if mode == "realtime" else ()
+    rig = make_rig(*realtime, *IMMOVABLE, BRAKED, "run.duration_s=1000")
+    plant, boards = start(rig, f"--plug-within={TIMEOUT_S if restarts else 4}s")
+    reach(rig, 1)
+    control(rig, "unplug", "hip", "--for=20ms")
+    eventually(lambda: "hip is back" in output_of(plant))
+    boards["hip"].terminate()
+    if restarts:
+        boards["hip"].wait(TIMEOUT_S)
+        rig.start("decmesh", "board", "hip")
+        eventually(lambda: output_of(plant).count("hip is back") == 2)
+    else:
+        eventually(lambda: "hip died" in output_of(plant))
+    reach(rig, status_of(rig.address)["tick"] + 10)
+    control(rig, "stop")
+    plant.wait(TIMEOUT_S)
+    assert [death["joint"] for death in summary()["deaths"]] == ([] if restarts else ["hip"])
+    assert realtime or decmesh("replay", "out").returncode == ExitCode.OK
