@@ -98,7 +98,7 @@ def test_without_the_option_the_verdict_names_it(make_rig):
     boards["hip"].kill()
     full_speed(rig.address, plant)
     assert plant.wait(TIMEOUT_S) == ExitCode.PEER_LOST
-    assert "--hot-plug" in summary()["reasons"][0]["message"]
+    assert "--hot-plug" in output_of(plant).partition("FAIL")[2]
 
 
 def test_an_in_process_run_is_rejected():

@@ -11,6 +11,7 @@ import pytest
 
 from decmesh.launch import rigs
 from protocol.process.exit_codes import ExitCode
+from tests.commands import decmesh
 from tests.docs.documents import ROOT
 from tests.screen import Screen, decmesh_screen
 from tests.system.rig import (
@@ -57,21 +58,27 @@ def test_the_readme_recipe_measures_a_killed_and_restarted_board(rig: Rig, tmp_p
             return stack.enter_context(decmesh_screen(command, columns=100, cwd=tmp_path))
 
         def run_for(ticks: int) -> None:
-            end = status_of(rig.address)["tick"] + ticks
+            end = max(status_of(rig.address)["tick"], 0) + ticks
+            control(f"step {ticks}")
             plant.wait_until(lambda: status_of(rig.address)["tick"] >= end)
 
-        plant = terminal(f"{first} {port_option(rig)}")
+        def control(command: str) -> None:
+            assert decmesh(*command.split(), "--rig", rig.address).returncode == ExitCode.OK
+
+        # Steps place the outage, so that a shorter run cannot end before the restart.
+        plant = terminal(f"{first} {port_option(rig)} --duration 2 --hold")
         ankle, knee, hip = map(terminal, others)
         plant.wait_for("the run begins")
+        plant.wait_until(lambda: status_of(rig.address)["tick"] == 0)
         run_for(300)
         hip.press_ctrl_c()
-        plant.wait_for("hip died")
+        plant.wait_for("hip was unplugged")
         assert hip.finish() == ExitCode.STOPPED
+        run_for(500)
         hip = terminal(others[-1])
-        plant.wait_for("hip is back")
-        run_for(800)
-        plant.press_ctrl_c()
-        assert plant.finish() == ExitCode.STOPPED
+        hip.wait_for("enrolled")
+        control("resume")
+        assert plant.finish() == ExitCode.OK, plant.text
         for board in (ankle, knee, hip):
             board.wait_for("run over")
         for pattern in (
@@ -79,6 +86,7 @@ def test_the_readme_recipe_measures_a_killed_and_restarted_board(rig: Rig, tmp_p
             r"Rounds (median|at most) \d",
             r"Latency (median|at most) \d.* ms to agreement",
             r"Plug hip \w+ \(.*\): boards agreed \d+ ms later",
+            r"Verdict PASS",
             r"run\.mcap",
         ):
             assert re.search(pattern, plant.text), plant.text

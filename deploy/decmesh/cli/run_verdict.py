@@ -48,7 +48,7 @@ def verdict_line(
     if stopped and not judgement.reasons:
         judgement = judge(STOPPED, ())
     needs_hint = judgement.reasons and not stopped and exit_code(runs, options) == ExitCode.OK
-    hint = _gate_hint(judgement, options) if needs_hint else ""
+    hint = _gate_hint(judgement, options) if needs_hint else _hot_plug_hint(runs, judgement)
     summaries = [run.finished.summary for run in runs]
     return verdict_output(summaries, judgement.reasons, hint, verbose=verbose)
 
@@ -109,6 +109,19 @@ def _failed_requirements(judgement: "Judgement") -> "list[Reason]":
     from decmesh.metrics.judging.gates import EXIT_CODE
 
     return [reason for reason in judgement.counted(EXIT_CODE) if not reason.kind]
+
+
+def _hot_plug_hint(runs: Sequence[RunOutcome], judgement: "Judgement") -> str:
+    """Name `--hot-plug` if the run of `run` or `plant` has failed because a process ended."""
+    from decmesh.metrics.judging.kinds import VerdictKind
+    from plant_server.session.termination import DIED
+
+    is_counted = any(reason.kind == VerdictKind.BOARD_DEATH for reason in judgement.reasons)
+    if len(runs) == 1 and is_counted:
+        deaths = runs[0].finished.summary["deaths"]
+        if any(death["why"] == DIED for death in deaths):
+            return "to stop boards on purpose, add --hot-plug"
+    return ""
 
 
 def _gate_hint(judgement: "Judgement", options: GateOptions) -> str:

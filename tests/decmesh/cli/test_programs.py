@@ -27,6 +27,7 @@ def started(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[str]:
 PLANT = (
     "--scenario lossy --set run.seed=2 --spool a/run.spool --pace 0.5 --patience 200ms --hold"
     " --plug-within 2s --zenoh-config z.json5 --realtime-priority --progress --by-hand --lifeline"
+    " --hot-plug"
 )
 BOARD = (
     "neck --scenario paper --set run.seed=2 --module head --gdb 0 --realtime-priority --lifeline"

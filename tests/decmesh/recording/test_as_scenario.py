@@ -172,24 +172,32 @@ def test_a_death_in_the_tick_of_a_command_is_reported_as_a_deviation(tmp_path):
     assert "0.02 s" in deviation
 
 
-def test_a_death_in_the_middle_of_a_tick_is_reported_as_a_deviation(tmp_path, monkeypatch):
+@pytest.mark.slow
+@pytest.mark.parametrize("boards", [[1], [0, 2]])
+def test_deaths_in_the_middle_of_a_tick_are_repeated_exactly(tmp_path, monkeypatch, boards):
     robot = decmesh.Robot("paper", set={"unattended.how": "braked"})
     robot.step(20)
     twin = twin_of(robot)
     opened = twin.lockstep.open
 
     def open_and_die():
-        observations = [entry for entry in opened() if entry[0] != 1]
-        twin.remove(1, "died")
+        observations = [entry for entry in opened() if entry[0] not in boards]
+        for board in boards:
+            twin.remove(board, "died")
         return observations
 
     with monkeypatch.context() as patch:
         patch.setattr(twin.lockstep, "open", open_and_die)
         robot.step()
     robot.step(40)
-    (deviation,) = saved_from(robot, tmp_path).deviations
-    assert "0.02 s" in deviation
-    assert "knee" in deviation
+    twin.plug(boards[0])
+    robot.step(200)
+    saved = saved_from(robot, tmp_path)
+    assert [table["mid_tick"] for table in tomllib.loads(saved.text)["event"]] == [True] * len(
+        boards
+    )
+    assert saved.deviations == []
+    assert motion_of(saved, tmp_path) == saved.state_sha256
 
 
 @pytest.mark.slow
