@@ -253,12 +253,11 @@ def _print_report(
         status = ", ".join(failures)
     elif stability.overall(loop).stable_with_elections is None:
         status += ", stability unknown"
-    joints = ", ".join(scenario.joints)
+    joints, digest = ", ".join(scenario.joints), scenario.digest.hex()[:12]
     rounds = loop.agreement.rounds_needed if loop.agreement else None
-    headline = f"{name}: {status}; boards {joints}; digest {scenario.digest.hex()[:12]}"
     loop_line = f"tick loop of in-process runs: {tick_loop.backend} ({tick_loop.reason})"
     for line in (
-        headline,
+        f"{name}: {status}; boards {joints}; digest {digest}",
         *warnings,
         *(f"requirement: {text}" for text in scenario.requirements),
         *([bus.forecast_line(forecast, rounds)] if forecast else ()),
