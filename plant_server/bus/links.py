@@ -90,7 +90,7 @@ def _largest_full_frame(scenario: Scenario) -> int:
         payload = _payload_numbers(scenario)
         silent = not payload and election.protocol == "event-triggered"
     # Each event can replace a board. NO_TICK, sent after a fault, is as long as any tick.
-    head = RUN_ID_MAX, 1 + len(scenario.events), ticks, NO_TICK
+    head = RUN_ID_MAX, 1 + len(scenario.events) + len(scenario.leader_events), ticks, NO_TICK
     body = NO_TICK, 1, *(0.0,) * (BODY_VALUES.stop - BODY_VALUES.start)
     optional = (0.0,) * payload, int(silent), NO_TICK, b""
     roll = ticks if scenario.measures_roll else NO_TICK, 0.0, 0.0

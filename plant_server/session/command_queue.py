@@ -1,6 +1,7 @@
 """The queue of commands for the robot, of which at most one takes effect per tick (S15).
 
 A command is executed in its tick or, if others precede it, in the first free tick after them.
+A command for the leader becomes a plain one when its turn comes; without a leader it takes no tick.
 
 Scenarios and control clients add commands. The plant adds `Ready` itself, for the tick in which a
 plugged board finishes its start-up. Until then the board is not on the roster, is not waited for
@@ -9,7 +10,7 @@ the process starts. The initial boards of a run have no start-up time.
 """
 
 from bisect import bisect, insort
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import contextmanager
 from operator import attrgetter
 from typing import NamedTuple
@@ -25,6 +26,7 @@ from protocol.robot.events import (
     Scheduled,
     boards_of,
 )
+from protocol.robot.leader_events import LeaderCommand
 from protocol.robot.link_stack import LinkStack
 from protocol.robot.modules import Attach
 
@@ -34,7 +36,7 @@ class Entry(NamedTuple):
 
     tick: int
     number: int
-    command: Scheduled
+    command: Scheduled | LeaderCommand
     derived: bool = False
     """Whether the link stack has produced this command, which is then executed as it is."""
 
@@ -46,7 +48,9 @@ class CommandQueue:
     """The pending commands, in order of execution."""
 
     def __init__(
-        self, scheduled: list[tuple[int, Scheduled]], link_stack: LinkStack | None = None
+        self,
+        scheduled: Iterable[tuple[int, Scheduled | LeaderCommand]],
+        link_stack: LinkStack | None = None,
     ) -> None:
         """With a stack, each link action is replaced by the stack's commands when it is due."""
         self._link_stack = link_stack
@@ -60,7 +64,7 @@ class CommandQueue:
         """The tick of the first pending command, which may be overdue; None without one."""
         return self._entries[0].tick if self._entries else None
 
-    def add(self, tick: int, command: Scheduled) -> Entry:
+    def add(self, tick: int, command: Scheduled | LeaderCommand) -> Entry:
         """Schedule a command for a tick."""
         entry = Entry(tick, self._number, command)
         insort(self._entries, entry, key=_ORDER)
@@ -100,9 +104,9 @@ class CommandQueue:
         return busy
 
     def order_with(self, tick: int, command: Scheduled) -> list[Scheduled]:
-        """Return all pending commands in order, as if `command` were added for `tick`."""
+        """Return all pending plain commands in order, as if `command` were added for `tick`."""
         added = Entry(tick, self._number, command)
-        return [entry.command for entry in sorted([*self._entries, added], key=_ORDER)]
+        return _plain(sorted([*self._entries, added], key=_ORDER))
 
     def expects_plug(self, board: int) -> bool:
         """Return whether a scheduled command will plug a board in, so that it must wait."""
@@ -123,8 +127,8 @@ class CommandQueue:
         return next((attach.module for attach in attaches), None)
 
     def due_by(self, tick: int) -> list[Scheduled]:
-        """Return the commands that precede one that is added for `tick`."""
-        return [entry.command for entry in self._entries if entry.tick <= tick]
+        """Return the plain commands that precede one that is added for `tick`."""
+        return _plain(entry for entry in self._entries if entry.tick <= tick)
 
     def contains(self, command: Scheduled) -> bool:
         """Return whether a command is pending."""
@@ -134,15 +138,25 @@ class CommandQueue:
         """Remove all entries that equal a command."""
         self._entries = [entry for entry in self._entries if entry.command != command]
 
-    def due(self, tick: int, busy: Collection[int] = ()) -> Scheduled | None:
+    def due(
+        self,
+        tick: int,
+        busy: Collection[int] = (),
+        board_for: Callable[[LeaderCommand], int | None] = lambda _: None,
+    ) -> Scheduled | None:
         """Remove and return the command for this tick, if there is one.
 
         A plug or unplug of a `busy` board stays queued, and so do the board's later commands.
+        `board_for` resolves a command for the leader; None drops it.
         """
         if not self._entries or self._entries[0].tick > tick:
             return None
         while (place := self._due_place(tick, busy)) is not None:
+            if isinstance(action := self._entries[place].command, LeaderCommand):
+                self._resolve(place, action, board_for(action))
+                continue
             entry, stack = self._entries.pop(place), self._link_stack
+            assert not isinstance(entry.command, LeaderCommand)
             if entry.derived or stack is None or not isinstance(entry.command, LinkCommand):
                 return entry.command
             self._entries[place:place] = [
@@ -156,6 +170,14 @@ class CommandQueue:
         first = self._entries[0] if self._entries else None
         return first is not None and first.tick <= tick and isinstance(first.command, MidwayUnplug)
 
+    def _resolve(self, place: int, action: LeaderCommand, board: int | None) -> None:
+        """Give a command for the leader, and its end, to one board; without one, drop both."""
+        entries = self._entries
+        ends = (i for i, entry in enumerate(entries) if i > place and entry.command == action.end)
+        if action.number and not action.is_end and (end := next(ends, None)) is not None:
+            entries[end : end + 1] = _bound(entries[end], action.end, board)
+        entries[place : place + 1] = _bound(entries[place], action, board)
+
     def _due_place(self, tick: int, busy: Collection[int]) -> int | None:
         blocked: set[int] = set()
         for place, (due_tick, _, command, _) in enumerate(self._entries):
@@ -163,9 +185,19 @@ class CommandQueue:
                 break
             if isinstance(command, Plugging | Attach) and command.board in busy:
                 blocked.add(command.board)
-            elif isinstance(command, LinkCommand) or blocked.isdisjoint(boards_of(command)):
+            elif isinstance(command, LinkCommand | LeaderCommand) or blocked.isdisjoint(
+                boards_of(command)
+            ):
                 return place
         return None
+
+
+def _plain(entries: Iterable[Entry]) -> list[Scheduled]:
+    return [entry.command for entry in entries if not isinstance(entry.command, LeaderCommand)]
+
+
+def _bound(entry: Entry, action: LeaderCommand, board: int | None) -> list[Entry]:
+    return [] if board is None else [entry._replace(command=action.on(board))]
 
 
 class StartUp:

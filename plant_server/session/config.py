@@ -22,6 +22,7 @@ from protocol.robot.hardware import (
     StopSpec,
     UnattendedJoint,
 )
+from protocol.robot.leader_events import LeaderEvent
 from protocol.robot.leg_rules import FIRST_LEG_RULES
 from protocol.robot.quorum import PHASES
 from protocol.robot.scenario import RunSettings, Scenario
@@ -100,6 +101,7 @@ class PlantConfig(NamedTuple):
     """The left and the right sole of `body`."""
     spare_links: tuple[tuple[int, int], ...] = ()
     """Sorted pairs of boards. `adjacency` includes them."""
+    leader_events: tuple[LeaderEvent, ...] = ()
 
 
 def plant_config(scenario: Scenario) -> PlantConfig:
@@ -122,6 +124,7 @@ def plant_config(scenario: Scenario) -> PlantConfig:
         initial_link_faults=scenario.initial_link_faults,
         initial_link_actions=initial_link_actions,
         events=events,
+        leader_events=scenario.leader_events,
         run=run,
         warm_up_ticks=warm_up_ticks + (cadence.settle_ticks if cadence else 0),
         structure=scenario.structure,

@@ -41,7 +41,9 @@ from protocol.robot.events import (
     Unplug,
     check_event,
     command_of,
+    values_of,
 )
+from protocol.robot.leader_events import LeaderCommand, RoleCommand
 from protocol.robot.modules import Attach, ModuleError, decode_module
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import ALL
@@ -49,6 +51,7 @@ from protocol.wire.control_requests import (
     EVENTS,
     RESUME,
     STATUS,
+    LeaderOrder,
     PaceOrder,
     StopOrder,
     TimedOrder,
@@ -56,7 +59,9 @@ from protocol.wire.control_requests import (
 )
 from protocol.wire.frames import ProtocolError
 
-PACE, STOP, TIMED = (order.__struct_config__.tag for order in (PaceOrder, StopOrder, TimedOrder))
+PACE, STOP, TIMED, LEADER = (
+    order.__struct_config__.tag for order in (PaceOrder, StopOrder, TimedOrder, LeaderOrder)
+)
 CACHED_REPLIES_MAX = 256
 """The number of cached replies, well above the number of requests that clients have in flight."""
 
@@ -112,11 +117,32 @@ class Control:
                 msgspec.convert(values, StopOrder)
                 self.stop_requested = True
                 return {"tick": self.driver.plant.tick}
-            if tag == TIMED:
-                return self._schedule_timed(msgspec.convert(values, TimedOrder))
-            return self._schedule(self._checked(values))
+            return self._schedule_request(tag, values)
         except (ValueError, TypeError) as error:
             return {"refused": str(error)}
+
+    def _schedule_request(self, tag: object, values: Any) -> dict[str, Any]:
+        if tag == LEADER:
+            return self._schedule_for_leader(msgspec.convert(values, LeaderOrder))
+        if tag == TIMED:
+            return self._schedule_timed(msgspec.convert(values, TimedOrder))
+        return self._schedule(self._checked(values))
+
+    def _schedule_for_leader(self, order: LeaderOrder) -> dict[str, Any]:
+        plant, command = self.driver.plant, self._checked(order.command)
+        if not isinstance(command, RoleCommand):
+            raise EventError(
+                f"{order.command[0]} cannot address the leader; expected unplug, plug, sensor,"
+                " motor or reference"
+            )
+        action = LeaderCommand(order.leg, command)
+        board = plant.board_for(action)
+        if order.ticks is None:
+            reply = self._schedule(action.on(board))
+        else:
+            reply = self._schedule_timed(TimedOrder(order.ticks, values_of(action.on(board))))
+        plant.leaders.note(action, board)
+        return {**reply, "joint": self.watch.joints[board]}
 
     def _checked(self, values: Any) -> Command:
         """Decode a command for this robot. Raises `EventError`."""

@@ -31,6 +31,7 @@ from plant_server.session.board_frames import checked_frame
 from plant_server.session.command_queue import CommandQueue, StartUp
 from plant_server.session.config import PlantConfig
 from plant_server.session.engines import simulated_body
+from plant_server.session.leaders import Leaders
 from plant_server.session.plant_state import JointState, PlantProgress
 from plant_server.session.record import COMPLETE, DIVERGED, FELL, Outcome, TickRecord
 from plant_server.session.roster import Roster
@@ -56,6 +57,7 @@ from protocol.robot.events import (
     Disturbance,
     EnergyLoss,
     Event,
+    EventError,
     LinkCommand,
     MidwayDeparture,
     MotorFault,
@@ -74,6 +76,7 @@ from protocol.robot.events import (
 )
 from protocol.robot.failsafe import FailsafeSettings
 from protocol.robot.hardware import Segment
+from protocol.robot.leader_events import LeaderCommand, in_order
 from protocol.robot.link_stack import LinkStack
 from protocol.robot.modules import PLACEHOLDER, Attach, Module, ModuleError, ModuleRejection
 from protocol.robot.sensors import ROLL_START
@@ -141,12 +144,17 @@ class Plant:
         self._broadcast = Broadcast(config.adjacency, links, seed=seed) if broadcasts else None
         self.bus = None if config.bus is None else bus_of(config.bus)
         self.link_stack = LinkStack(config.adjacency, config.initial_link_actions)
-        self.command_queue = CommandQueue(list(config.events), self.link_stack)
+        self.command_queue = CommandQueue(
+            in_order(config.events, config.leader_events), self.link_stack
+        )
+        self.leaders = Leaders(config)
         self.start_up = StartUp(config, self.command_queue)
         self.rejected: Counter[Reason] = Counter()
         self.telemetry = Telemetry(self.size)
         self.latest: list[TorqueFrame | None] = [None] * self.size
         """Each board's latest torque frame."""
+        self._before_tick = self.latest.copy()
+        """`latest` when `begin` was called. In an open tick, `latest` mixes two ticks."""
         self.events: list[Event] = []
         """The events since the last tick was closed."""
         self.newest_events: deque[tuple[int, Event]] = deque(maxlen=EVENTS_KEPT)
@@ -183,10 +191,25 @@ class Plant:
         Plugs and unplugs of the `busy` boards stay queued.
         """
         self.next_command_tick = self.tick + 1
-        command = self.command_queue.due(self.tick, busy)
+        self._before_tick = self.latest.copy()
+        command = self.command_queue.due(self.tick, busy, self._due_board)
         if isinstance(command, SensorFault):
             command = self.sensors.stacked(self.tick, command)
         return None if command is None else self.apply_command(command)
+
+    def board_for(self, action: LeaderCommand) -> int:
+        """Return the board that a command for the leader addresses now. Raises `EventError`."""
+        has_begun = self.next_command_tick > self.tick
+        return self.leaders.board_for(action, self._before_tick if has_begun else self.latest)
+
+    def _due_board(self, action: LeaderCommand) -> int | None:
+        try:
+            board = self.board_for(action)
+        except EventError as error:
+            self.leaders.lost.append(str(error))
+            return None
+        self.leaders.note(action, board)
+        return board
 
     def apply_command(self, command: Scheduled) -> Plugging | None:
         """Apply a command between two ticks.
@@ -258,6 +281,7 @@ class Plant:
         """Assign a joint to a board, starting with the next tick to be opened."""
         self.roster.admit(board, incarnation)
         self.sensors.restart(board)
+        self.leaders.forget_unplug(board)
         if self.tick == -self.config.warm_up_ticks and board not in self.sockets.boards:
             self._undriven_joints.drive(board)
         self.events.append(Admission(board, incarnation))

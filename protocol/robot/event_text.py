@@ -47,6 +47,7 @@ from protocol.robot.events import (
     Wrench,
 )
 from protocol.robot.failsafe import BASIC_BOARD_NOTE, EARLIER_RULES_NOTE, SECOND_RULES_NOTE
+from protocol.robot.leader_events import LeaderCommand, role_names
 from protocol.robot.modules import PLACEHOLDER, Attach, ModuleRejection, decode_module
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import ALL, OK, SHIFTS
@@ -211,6 +212,11 @@ class EventFormatter:
                 return "the foot begins to tip" if begins else "the foot is flat again"
             case _:
                 assert_never(event)
+
+    def leader_command(self, action: LeaderCommand) -> str:
+        """Describe a command whose joint is not known."""
+        role = role_names(two_legs=self._two_legs)[action.leg]
+        return f"{role}: {self._command_text(action.command)}"
 
     def _command_text(self, event: JointCommand) -> str:
         match event:

@@ -47,6 +47,7 @@ from protocol.robot.events import (
 )
 from protocol.robot.failsafe import BASIC, FailsafeSettings
 from protocol.robot.hardware import BOARDS_MAX
+from protocol.robot.leader_events import LeaderEvent
 from protocol.robot.leg_rules import FIRST_LEG_RULES, LegRules
 from protocol.robot.network import Link, Network, network_of, with_links
 from protocol.robot.network_conflicts import placement_conflicts
@@ -178,6 +179,8 @@ class Scenario(
     """Time without a frame after which a board takes a neighbour for absent (S38). 0: it reads the
     plant's roster.
     """
+    leader_events: Annotated[tuple[LeaderEvent, ...], ADDED] = ()
+    """Scheduled commands for the leader, ordered by tick."""
 
     def __post_init__(self) -> None:
         """Raise ValueError for the first conflict between values."""
@@ -193,6 +196,11 @@ class Scenario(
     def requirements(self) -> tuple[str, ...]:
         """Limits on the run's measures, e.g. `fell == 0`. They are not part of the digest."""
         return self.rig.requirements
+
+    @property
+    def has_events(self) -> bool:
+        """Whether any command is scheduled."""
+        return bool(self.events or self.leader_events)
 
     @property
     def sockets(self) -> frozenset[int]:
@@ -463,6 +471,11 @@ def _event_conflicts(scenario: Scenario) -> Iterator[str]:
     for key, events in (("event", scenario.events), ("rig.late_plugs", scenario.rig.late_plugs)):
         for i, event in enumerate(events):
             yield from _command_conflicts(f"{key}.{i}", event.command, joints, adjacency)
+    for i, leader_event in enumerate(scenario.leader_events):
+        action, key = leader_event.action, f"leader_events.{i}"
+        if action.leg >= len(scenario.legs):
+            yield f"{key}: the robot has no leg {action.leg}"
+        yield from _command_conflicts(key, action.command, joints, adjacency)
 
 
 def _biped_conflicts(scenario: Scenario) -> Iterator[str]:

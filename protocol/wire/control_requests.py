@@ -11,6 +11,7 @@ import msgspec
 from msgspec import Meta, Struct
 
 from protocol.robot.events import DURATION_TICKS_MAX
+from protocol.robot.leader_events import Leg
 from protocol.wire.fields import field
 from protocol.wire.frames import CRC_BYTES, VERSION, ProtocolError, Reason, seal, unseal
 
@@ -47,6 +48,20 @@ class TimedOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=Tru
     ticks: Annotated[int, Meta(ge=1, le=DURATION_TICKS_MAX)]
     command: list[Any]
     """The command as `[tag, field, ...]`."""
+
+
+class LeaderOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag="leader"):
+    """Apply a command to the board that leads when the plant receives this order.
+
+    The plant records the plain command, and its reply names the `joint`.
+    """
+
+    leg: Leg
+    """0 for a planar robot and for the left leg, 1 for the right leg."""
+    command: list[Any]
+    """The command as `[tag, 0, field, ...]`. The leader replaces board 0."""
+    ticks: Annotated[int, Meta(ge=1, le=DURATION_TICKS_MAX)] | None = None
+    """The duration of an unplug, as in `TimedOrder`."""
 
 
 class StopOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag="stop"):

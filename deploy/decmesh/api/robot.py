@@ -2,11 +2,12 @@
 
 import operator
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from os import PathLike, fspath
 from typing import Any
 
 import numpy as np
+from msgspec.structs import replace
 from pydantic import TypeAdapter, ValidationError
 
 from decmesh.api.assigned import ScriptParts, assigned_facts
@@ -37,12 +38,14 @@ from plant_server.spool.facts import BACKENDS, facts, substitution_text
 from plant_server.spool.spool import Spool
 from protocol.edits import print_session_notes
 from protocol.robot.events import Command, EventError
+from protocol.robot.leader_events import LeaderCommand
 from protocol.robot.scenario import Scenario, ScenarioError, ScenarioEvent
 from protocol.robot.states import State
 from protocol.wire.frames import Report, decode_report
 
 _EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent, config={"defer_build": True})
-_Call = tuple[int, list[tuple[int, Command]]]
+_Steps = Sequence[tuple[int, Command | LeaderCommand]]
+_Call = tuple[int, _Steps]
 """The tick and commands of a call of `do`. A rejected call has none, but took a fault number."""
 NATIVE_TICKS_MIN = 6
 """For fewer ticks, the hand-over to the native loop takes longer than it saves."""
@@ -211,6 +214,8 @@ class Robot:
             while self.tick < stop_tick and not self.over:
                 self._advance(stop_tick - self.tick)
         self._elapsed_s += time.perf_counter() - start_s
+        while self._plant.leaders.lost:
+            warn_at_call(f"an event had no effect: {self._plant.leaders.lost.pop(0)}")
         return not self.over
 
     def _advance(self, ticks_max: int) -> None:
@@ -271,7 +276,7 @@ class Robot:
         """Plug a board into a joint, or attach a module to a socket, in the next tick.
 
         Args:
-            joint: The joint's or the socket's name.
+            joint: The joint's or the socket's name, or "leader" for the one that was unplugged.
             module: For an empty socket: a module file, a built-in module's name, or the file's
                 keys as a dictionary.
 
@@ -286,11 +291,11 @@ class Robot:
         """Unplug a joint's board, or detach a socket's module, in the next tick.
 
         Args:
-            joint: The joint's or the socket's name.
+            joint: The joint's or the socket's name, or "leader".
             duration_s: Plug it in again after this time. Default: never.
 
         Raises:
-            EventError: The joint is unknown or has nothing to unplug.
+            EventError: The joint is unknown or has nothing to unplug, or there is no leader.
 
         """
         self.do("unplug", joint=joint, duration_s=duration_s)
@@ -337,8 +342,33 @@ class Robot:
                 f" {remaining_ticks * run.tick_s:.10g} s or increase run.duration_s"
             )
 
-    def _schedule(self, steps: list[tuple[int, Command]]) -> None:
-        """Schedule all commands of an event or none. A fault may outlast the run."""
+    def _schedule(self, steps: _Steps) -> None:
+        """Schedule all commands of an event or none."""
+        plain = [(ticks, step) for ticks, step in steps if not isinstance(step, LeaderCommand)]
+        if plain:
+            self._schedule_plain(plain)
+        else:
+            self._schedule_for_leader(
+                [(t, step) for t, step in steps if isinstance(step, LeaderCommand)]
+            )
+
+    def _schedule_for_leader(self, steps: list[tuple[int, LeaderCommand]]) -> None:
+        """Address the present leader, or leave the choice to the plant if the event is later."""
+        plant = self._plant
+        if steps[0][0]:
+            for after_ticks, action in steps:  # The scenario's own numbers are positive.
+                plant.command_queue.add(
+                    self.tick + after_ticks, replace(action, number=-action.number)
+                )
+            return
+        starts = [action for _, action in steps if not action.is_end]
+        boards = {action.leg: plant.board_for(action) for action in starts}
+        self._schedule_plain([(ticks, action.on(boards[action.leg])) for ticks, action in steps])
+        for action in starts:
+            plant.leaders.note(action, boards[action.leg])
+
+    def _schedule_plain(self, steps: list[tuple[int, Command]]) -> None:
+        """Schedule commands in one transaction. A fault may outlast the run."""
         start_ticks, remaining_ticks = steps[0][0], self.scenario.run.ticks - self.tick
         with self._plant.command_queue.transaction():
             for after_ticks, command in steps:

@@ -25,7 +25,8 @@ from protocol.process.credentials import no_response_message, with_client_creden
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
 from protocol.robot.biped import SEGMENTS
-from protocol.robot.events import Command, Pairs, Plug
+from protocol.robot.events import Command, Pairs, Plug, tag_of
+from protocol.robot.leader_events import role_names
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import Security
 from protocol.wire import keys
@@ -35,6 +36,7 @@ from protocol.wire.control_requests import (
     EVENTS,
     NUMBER_MAX,
     STATUS,
+    LeaderOrder,
     PaceOrder,
     TimedOrder,
     encode_control_request,
@@ -199,7 +201,7 @@ class ControlClient:
         """Change the pace of the simulation. Raises `LiveError`."""
         return self._request(msgspec.json.encode(order).decode())
 
-    def command(self, command: Command | TimedOrder) -> dict[str, Any]:
+    def command(self, command: Command | TimedOrder | LeaderOrder) -> dict[str, Any]:
         """Send a command and return the plant's reply.
 
         The reply contains the `tick` in which the command takes effect. It may also contain
@@ -219,6 +221,12 @@ class ControlClient:
         reply = self._request(request)
         if isinstance(command, Plug | Attach) and not reply.get("to_do"):
             self._wait_for_plug(command.board, reply["tick"])
+        elif (
+            isinstance(command, LeaderOrder)
+            and command.command[0] == tag_of(Plug)
+            and "to_do" not in reply
+        ):
+            self._wait_for_plug(self.status().joints.index(reply["joint"]), reply["tick"])
         return reply
 
     def _wait_for_plug(self, board: int, tick: int) -> None:
@@ -374,8 +382,20 @@ def segment_index(segment: str | None, status: RobotStatus) -> int:
 
 
 def joint_index(joint: str, status: RobotStatus) -> int:
-    """Return the index of a joint. Raises `LiveError`."""
-    return index_of(joint, status.joints, "joint")
+    """Return the index of a joint, or 0 in place of a leader. Raises `LiveError`."""
+    index = index_of(joint, [*status.joints, *_roles(status)], "joint")
+    return index if index < len(status.joints) else 0
+
+
+def leader_leg(joint: str, status: RobotStatus) -> int | None:
+    """Return the leg whose leader a name means; None if it means none."""
+    name, roles = joint.replace("-", "_"), _roles(status)
+    return roles.index(name) if name in roles else None
+
+
+def _roles(status: RobotStatus) -> list[str]:
+    names = role_names(two_legs=status.biped is not None)
+    return [name for name in names if name not in status.joints]
 
 
 def index_of(name: str, names: list[str], kind: str) -> int:

@@ -106,7 +106,7 @@ def _late_ends(recording: Recording) -> list[Timed]:
     run = recording.trajectory
     if run.ending != COMPLETE:
         return []
-    queued = *queued_at_end(run.scenario, recording.facts), *run.scenario.rig.late_plugs
+    queued = *queued_at_end(run, recording.facts), *run.scenario.rig.late_plugs
     return sorted(((event.tick, event.command) for event in queued), key=itemgetter(0))
 
 

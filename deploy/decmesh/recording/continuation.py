@@ -11,6 +11,7 @@ from decmesh.launch.native.choice import loop_obstacle
 from decmesh.launch.twin import Twin
 from decmesh.launch.twin_reports import TwinReports
 from decmesh.recording.chunk import chunked
+from decmesh.recording.leader_events import named_events
 from decmesh.recording.schedule import schedule_of
 from decmesh.recording.trajectory import Simulation, Trajectory, TrajectoryBuilder
 from decmesh.scenario.lengthening import lengthened
@@ -23,26 +24,27 @@ from protocol.wire.frames import decode_report
 PART_TICKS = 500
 
 
-def queued_at_end(scenario: Scenario, facts: dict[str, Any]) -> list[ScenarioEvent]:
+def queued_at_end(run: Trajectory, facts: dict[str, Any]) -> list[ScenarioEvent]:
     """Return the commands that were still queued when a run completed."""
     if (recorded := remaining_commands(facts)) is not None:
         return recorded
-    queued, tick = [], -1
+    scenario, queued, tick = named_events(run.scenario, run.events).scenario, [], -1
     for event in scenario.events:
         tick = max(tick + 1, event.tick)
         if tick >= scenario.run.ticks:
             queued.append(ScenarioEvent(tick, event.command))
-    return queued
+    own_plugs = run.scenario.rig.late_plugs
+    return [*queued, *(plug for plug in scenario.rig.late_plugs if plug not in own_plugs)]
 
 
 def continuation(run: Trajectory, facts: dict[str, Any], ticks: int) -> Scenario:
     """Return a scenario of `ticks` with all commands of a run, whatever their origin."""
     scenario = run.scenario
     executed = schedule_of(run.events, scenario, run.end_tick).commands
-    events = [*(ScenarioEvent(*entry) for entry in executed), *queued_at_end(scenario, facts)]
+    events = [*(ScenarioEvent(*entry) for entry in executed), *queued_at_end(run, facts)]
     events.sort(key=attrgetter("tick"))
     rig = replace(scenario.rig, link_schedule=None)
-    return lengthened(replace(scenario, events=tuple(events), rig=rig), ticks)
+    return lengthened(replace(scenario, events=tuple(events), leader_events=(), rig=rig), ticks)
 
 
 def streamed(scenario: Scenario, custom: CustomParts) -> Trajectory:

@@ -78,6 +78,11 @@ def leg_scenario(scenario: Scenario, leg: int) -> Scenario:
             (a - boards.start, b - boards.start) for a, b in scenario.spare_links if a in boards
         ),
         events=tuple(ScenarioEvent(tick, command) for tick, command in commands if command),  # type: ignore[arg-type]
+        leader_events=tuple(
+            structs.replace(event, action=structs.replace(event.action, leg=0))
+            for event in scenario.leader_events
+            if event.action.leg == leg
+        ),
         rig=structs.replace(
             scenario.rig,
             addresses=addresses,

@@ -11,6 +11,7 @@ from copy import deepcopy
 from operator import itemgetter
 
 from decmesh.recording.arrays import Recording
+from decmesh.recording.leader_events import named_events
 from decmesh.recording.schedule import Timed, schedule_of
 from decmesh.scenario.inverse_events import event_tables, normalised, pairs_of
 from decmesh.scenario.inverse_tables import fault_keys, link_keys
@@ -72,9 +73,9 @@ def _within(tables: list[Table], ticks: int, tick_s: float) -> list[Table]:
 
 
 def _actions(recording: Recording) -> list[Timed]:
-    scenario = recording.trajectory.scenario
+    scenario = named_events(recording.trajectory.scenario, recording.trajectory.events).scenario
     entries = [(*entry, False) for entry in _own_actions(scenario)]
-    entries += ((*entry, True) for entry in _injected(recording))
+    entries += ((*entry, True) for entry in _injected(recording, scenario))
     stack = LinkStack(scenario.adjacency, link_actions(scenario)[0])
     actions, open_ends, expected = list[Timed](), list[FaultEnd](), list[LinkCommand]()
     for tick, command, is_injected in sorted(entries, key=itemgetter(0)):
@@ -120,9 +121,9 @@ def _own_actions(scenario: Scenario) -> Iterator[Timed]:
     yield from actions
 
 
-def _injected(recording: Recording) -> Iterator[Timed]:
+def _injected(recording: Recording, scenario: Scenario) -> Iterator[Timed]:
     """Yield the commands that the scenario does not account for."""
-    run, scenario = recording.trajectory, recording.trajectory.scenario
+    run = recording.trajectory
     due = defaultdict[str, deque[int]](deque)
     traces = LinkTraces(scenario)
     for event in (*written_events(scenario), *scenario.rig.late_plugs):

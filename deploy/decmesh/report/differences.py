@@ -23,7 +23,7 @@ LABEL_TRAITS_MAX = 3
 """The largest number of differences that are used in a run's label."""
 NAME_LETTERS_MAX = 60
 SKIPPED_FIELDS = frozenset(
-    {"name", "description", "rig", "link_faults", "events", "boards", "body"}
+    {"name", "description", "rig", "link_faults", "events", "leader_events", "boards", "body"}
 )
 """Scenario fields that are not traits, or that are handled separately."""
 
@@ -99,6 +99,9 @@ def _scenario_traits(scenario: Scenario) -> Iterator[tuple[str, str]]:
     for event in scenario.events:
         at_s = event.tick * scenario.run.tick_s
         yield f"at {at_s:.12g} s, {formatter.event(event.command)}", PRESENT
+    for leader_event in scenario.leader_events:
+        at_s = leader_event.tick * scenario.run.tick_s
+        yield f"at {at_s:.12g} s, {formatter.leader_command(leader_event.action)}", PRESENT
 
 
 def _body_traits(body: Biped) -> Iterator[tuple[str, str]]:

@@ -321,7 +321,11 @@ def _event_conflicts(tree: dict[str, Any], context: EventContext) -> Iterator[st
             except ResolutionError as error:
                 yield f"event.{i}.{error}"
             else:
-                scheduled += ((tick, i, command) for tick, command in event_commands)
+                scheduled += (
+                    (tick, i, command)
+                    for tick, command in event_commands
+                    if isinstance(command, BodyCommand)
+                )
     yield from _load_conflicts(scheduled, context)
 
 

@@ -1,6 +1,7 @@
 """The link faults and events of a resolved scenario, with overlapping faults stacked (S33)."""
 
 from collections.abc import Sequence
+from itertools import groupby
 from operator import itemgetter
 from pathlib import Path
 from typing import NamedTuple
@@ -19,11 +20,13 @@ from decmesh.scenario.traces.files import read_trace
 from decmesh.scenario.traces.steps import trace_steps
 from decmesh.scenario.traces.unused_part import untested_part
 from protocol.robot.events import Command, LinkCommand, Plug
+from protocol.robot.leader_events import LeaderCommand, LeaderEvent
 from protocol.robot.link_stack import FaultStart, LinkSchedule, LinkStack, TraceStep
 from protocol.robot.scenario import ConflictError, LinkFaults, ScenarioEvent
 from protocol.robot.structure import all_pairs
 
 ROUNDING_NOTES_MAX = 3
+Timed = tuple[int, Command | LeaderCommand]
 
 
 class ResolvedEvents(NamedTuple):
@@ -34,6 +37,7 @@ class ResolvedEvents(NamedTuple):
     link_schedule: LinkSchedule | None
     """None if no link fault is timed, protected, measured or rounded."""
     late_plugs: tuple[ScenarioEvent, ...]
+    leader_events: tuple[LeaderEvent, ...]
 
 
 def resolve_events(
@@ -57,11 +61,13 @@ def resolve_events(
         LinkFaults(*pair, {name: getattr(stack.parameters(pair), name) for name in names[pair]})
         for pair in sorted(names)
     )
-    scheduled = sorted(
+    written = sorted(
         (entry for i, table in enumerate(tables, 1) for entry in commands(table, context, i)),
         key=itemgetter(0),
     )
-    scheduled = _with_steps(scheduled, [step for step in steps if step.due_tick])
+    scheduled, leader_events = _split(
+        _with_steps(written, [step for step in steps if step.due_tick])
+    )
     events, late_plugs = list[ScenarioEvent](), list[ScenarioEvent]()
     for tick, command in stack.expand(scheduled):
         is_late = isinstance(command, Plug) and tick >= context.ticks
@@ -72,8 +78,24 @@ def resolve_events(
     )
     schedule = LinkSchedule(tuple(initial), actions, tuple(notes), tuple(untested))
     return ResolvedEvents(
-        link_faults, tuple(events), schedule if stacks or notes else None, tuple(late_plugs)
+        link_faults,
+        tuple(events),
+        schedule if stacks or notes else None,
+        tuple(late_plugs),
+        tuple(leader_events),
     )
+
+
+def _split(written: Sequence[Timed]) -> tuple[list[tuple[int, Command]], list[LeaderEvent]]:
+    """Separate the events for the leader from the others; `in_order` is the inverse."""
+    plain, leader_events = list[tuple[int, Command]](), list[LeaderEvent]()
+    for tick, entries in groupby(written, key=itemgetter(0)):
+        for place, (_, command) in enumerate(entries):
+            if isinstance(command, LeaderCommand):
+                leader_events.append(LeaderEvent(tick, place, command))
+            else:
+                plain.append((tick, command))
+    return plain, leader_events
 
 
 def _rounding_notes(
@@ -118,9 +140,7 @@ def _traces(
     return actions, list(dict.fromkeys(notes)), untested
 
 
-def _with_steps(
-    scheduled: list[tuple[int, Command]], steps: Sequence[TraceStep]
-) -> list[tuple[int, Command]]:
+def _with_steps(scheduled: list[Timed], steps: Sequence[TraceStep]) -> list[Timed]:
     """Add each step in its first free tick, so that the other events keep their times."""
     busy, tick = set(), -1
     for due_tick, _ in scheduled:

@@ -286,7 +286,7 @@ def _resolve(
         context = with_two_legs(context, table.failsafe)
     network = network_of(structure_from(table.board), table.network.resolved(context.joints))
     context = context._replace(adjacency=with_links(context.adjacency, network.spare_links))
-    link_faults, events, link_schedule, late_plugs = resolve_events(
+    link_faults, events, link_schedule, late_plugs, leader_events = resolve_events(
         table.link, table.event, context
     )
     realtime, periods = _realtime(table)
@@ -310,6 +310,7 @@ def _resolve(
         election=_election(table, network, sources, realtime.ticks_per_round if realtime else 1),
         link_faults=link_faults,
         events=events,
+        leader_events=leader_events,
         boards=tuple(boards),
         link_names=tuple(board.link.name for board in table.board),
         realtime=realtime,

@@ -33,7 +33,9 @@ def planar_robots(scenario: Scenario) -> dict[str, Scenario]:
 
 def fault_free_robots(scenario: Scenario) -> dict[str, Scenario]:
     """Return `planar_robots` for an analysis that ignores events."""
-    return planar_robots(scenario if not scenario.has_two_legs else replace(scenario, events=()))
+    return planar_robots(
+        scenario if not scenario.has_two_legs else replace(scenario, events=(), leader_events=())
+    )
 
 
 def planar_robot(scenario: Scenario, leg: int) -> Scenario:

@@ -25,7 +25,7 @@ from decmesh.tolerance.totals import Energies, longer_requirements
 from protocol.robot.events import MotorFault, Plug, Unplug
 from protocol.robot.link_traces import written_events
 from protocol.robot.modules import Attach
-from protocol.robot.scenario import Scenario
+from protocol.robot.scenario import Scenario, ScenarioEvent
 
 QUEUE_TICKS = 4
 """Allowance for commands that share a tick, of which the plant executes one per tick."""
@@ -76,7 +76,7 @@ class Subject:
             return extended_ticks
         slow_falls = (
             event.tick + ceil(TWO_LEGS_S / self.tick_s)
-            for event in self.scenario.events
+            for event in (*self.scenario.events, *self._as_leader(0))
             if self.scenario.has_two_legs and isinstance(event.command, MotorFault | Unplug)
         )
         return max([extended_ticks + ceil(FOLLOW_UP_S / self.tick_s), *slow_falls])
@@ -175,12 +175,27 @@ class Subject:
                 for event in self.scenario.events
                 if isinstance(event.command, Plug) and event.command.board in fault.target.boards
             ]
+            absences += self._leader_absences(fault.target.boards[0])
             absences += [
                 (other.start_tick, self._busy_until(other))
                 for other in plan.faults
                 if other is not fault and other.target == fault.target
             ]
         return any(first <= end_tick and fault.start_tick <= last for first, last in absences)
+
+    def _as_leader(self, board: int) -> list[ScenarioEvent]:
+        """Return the scenario's events for a leader as if they all addressed one board."""
+        events = self.scenario.leader_events
+        return [ScenarioEvent(event.tick, event.action.on(board)) for event in events]
+
+    def _leader_absences(self, board: int) -> Iterator[tuple[int, int]]:
+        """Yield the outages of a board's leader. Another fault can make any board the leader."""
+        events = self.scenario.leader_events
+        for i, event in enumerate(events):
+            action = event.action
+            if isinstance(action.command, Unplug) and board in self.scenario.legs[action.leg]:
+                ends = (later.tick for later in events[i:] if later.action == action.end)
+                yield event.tick, next(ends, self._last_tick) + self._start_up_ticks(board)
 
     def _absences(self, board: int) -> Iterator[tuple[int, int]]:
         """Yield the first and last tick of each absence of a board in the scenario itself."""

@@ -21,7 +21,7 @@ from protocol.robot import events
 from protocol.robot.events import DELAY_TICKS_MAX, DURATION_TICKS_MAX, Command
 from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.sensors import FAULTS, SHIFTS, Faultable, FaultKind
-from protocol.wire.control_requests import TimedOrder
+from protocol.wire.control_requests import LeaderOrder, TimedOrder
 
 if TYPE_CHECKING:
     from decmesh.scenario.schema.sensor_faults import FaultAmounts
@@ -37,7 +37,7 @@ RigOption = Annotated[
     ),
 ]
 LinkArgument = Annotated[str, typer.Argument(help="Network link, e.g. ankle-knee, or all.")]
-JointArgument = Annotated[str, typer.Argument(help="Joint name, e.g. knee.")]
+JointArgument = Annotated[str, typer.Argument(help="Joint name, e.g. knee, or leader.")]
 OneWayOption = Annotated[
     bool,
     typer.Option("--one-way", help="Affect only frames sent from the first joint to the second."),
@@ -279,7 +279,7 @@ def sensor(
         ticks = 0 if for_ms is None else max(1, round(for_ms / tick_ms))
         return events.SensorFault(joint_index(joint, status), which, fault, size, ticks)
 
-    send_command(command, rig, as_json=as_json)
+    send_command(command, rig, as_json=as_json, joint=joint)
 
 
 def motor(
@@ -316,7 +316,7 @@ def motor(
         ticks = 0 if duration_s is None else _duration_ticks(duration_s, status.tick_s)
         return events.MotorFault(joint_index(joint, status), fault, size, ticks)
 
-    send_command(command, rig, as_json=as_json)
+    send_command(command, rig, as_json=as_json, joint=joint)
 
 
 def unplug(
@@ -353,7 +353,7 @@ def plug(
         board = joint_index(joint, status)
         return events.Plug(board) if module is None else _attachment(board, module, status.tick_s)
 
-    send_command(command, rig, as_json=as_json)
+    send_command(command, rig, as_json=as_json, joint=joint)
 
 
 def status(
@@ -437,7 +437,7 @@ def _send_for_joint(
 
         return build(joint_index(joint, status))
 
-    send_command(command, rig, duration, as_json=as_json)
+    send_command(command, rig, duration, as_json=as_json, joint=joint)
 
 
 def _attachment(board: int, source: str, tick_s: float) -> Attach:
@@ -498,9 +498,16 @@ def _parse_shift(parameter: Amount, text: str, kind: str) -> "FaultAmounts":
         raise typer.BadParameter(line) from error
 
 
-def _timed(command: Command, duration_s: float, tick_s: float) -> TimedOrder:
-    """Limit a command to a duration. Raises `typer.BadParameter`."""
-    return TimedOrder(_duration_ticks(duration_s, tick_s), events.values_of(command))
+def _request(
+    command: Command, leg: int | None, duration_s: float | None, tick_s: float
+) -> Command | TimedOrder | LeaderOrder:
+    """Address a command to a leg's leader, and limit its duration. Raises `typer.BadParameter`."""
+    ticks = None if duration_s is None else _duration_ticks(duration_s, tick_s)
+    if leg is None:
+        return command if ticks is None else TimedOrder(ticks, events.values_of(command))
+    if isinstance(command, Attach):
+        raise typer.BadParameter("--module does not apply to a leader; name a socket")
+    return LeaderOrder(leg, events.values_of(command), ticks)
 
 
 def _duration_ticks(duration_s: float, tick_s: float) -> int:
@@ -517,22 +524,27 @@ def send_command(
     duration: str | None = None,
     *,
     as_json: bool,
+    joint: str = "",
 ) -> None:
-    """Build a command from the plant's status, send it, and print when it takes effect."""
+    """Build a command from the plant's status, send it, and print when it takes effect.
+
+    If `joint` names a leader, the plant chooses the command's board.
+    """
     from decmesh.launch import control_client
 
     duration_s = None if duration is None else quantity(duration, "time")
     with control_client.client_for(rig) as client:
         now = client.status()
         order = command(now)
-        reply = client.command(
-            order if duration_s is None else _timed(order, duration_s, now.tick_s)
-        )
+        leg = control_client.leader_leg(joint, now)
+        reply = client.command(_request(order, leg, duration_s, now.tick_s))
     at_s = reply["tick"] * now.tick_s
     if as_json:
         print_json({**reply, "at_s": at_s})
         return
     line = f"takes effect in tick {reply['tick']} ({at_s:.3f} s)"
+    if "joint" in reply:
+        line = f"{reply['joint']}: {line}"
     if reply.get("until_tick", 0) >= now.ticks:
         line += ", until the end of the run"
     elif "until_tick" in reply:

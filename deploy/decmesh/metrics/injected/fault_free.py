@@ -14,8 +14,13 @@ from protocol.robot.sensors import noises
 def without_faults(scenario: Scenario) -> Scenario:
     """Remove link, sensor and motor faults and board outages. The seed and the hardware stay."""
     kept = tuple(event for event in scenario.events if not _is_fault(event.command, scenario))
+    references = tuple(
+        event
+        for event in scenario.leader_events
+        if isinstance(event.action.command, events.ReferenceChange)
+    )
     rig = replace(scenario.rig, link_schedule=None)
-    return replace(scenario, rig=rig, link_faults=(), events=kept)
+    return replace(scenario, rig=rig, link_faults=(), events=kept, leader_events=references)
 
 
 def first_baseline_differs(scenario: Scenario) -> bool:

@@ -14,18 +14,25 @@ from typing import Any, NamedTuple
 from decmesh.metrics.injected.history import fault_history
 from decmesh.metrics.injected.intervals import NEVER, Interval, hull
 from decmesh.metrics.injected.link_history import Heal, LinkFault
-from decmesh.metrics.injected.lost_events import event_name, lost_event_lines, pending_events
+from decmesh.metrics.injected.lost_events import (
+    event_name,
+    leaderless_lines,
+    lost_event_lines,
+    pending_events,
+)
 from decmesh.metrics.injected.missed_faults import Sampling
 from decmesh.metrics.injected.motor_faults import unreached_limits
 from decmesh.metrics.injected.obstacles import MASKS, Effects, Obstacle, link_fault_name
 from decmesh.metrics.injected.part_history import PartFault
 from decmesh.metrics.injected.rest import first_holder_motion_tick, first_motion_tick, rests_through
 from decmesh.metrics.injected.unplugs import UnplugTicks, uncommanded_unplugs, unplug_ticks
+from decmesh.recording.leader_events import named_events
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import Command, LinkChange, MotorFault, Unplug
+from protocol.robot.leader_events import LeaderEvent
 from protocol.robot.scenario import ScenarioEvent
 
 RESTED = "the robot rested exactly, which needs no control; add a push, or set initial_deg"
@@ -54,7 +61,7 @@ class InjectedFault(NamedTuple):
     """For example `the event at 1 s (knee: motor off)`."""
     command: Command
     board: int | None
-    """None for a fault of links."""
+    """None for a fault of links, and for one of a leader that was not found."""
     requested: Interval
     """It can end after the run, at the latest in the tick `NEVER`."""
     applied: Interval | None
@@ -117,7 +124,8 @@ class Ledger:
     def incidental_messages(self) -> set[str]:
         """The warnings that a search causes by placing faults, and that are not its findings."""
         reasons = *MASKS, Obstacle.EMPTY_SOCKET, RESTED, RESTED_SIDEWAYS
-        return {fault.message for fault in self.faults if fault.without_effect in reasons}
+        messages = {fault.message for fault in self.faults if fault.without_effect in reasons}
+        return messages.union(leaderless_lines(*named_events(self._run.scenario, self._run.events)))
 
     def lost_lines(self) -> list[tuple[str | None, str]]:
         """Return the joint and the warning of each fault or other event without effect."""
@@ -193,7 +201,15 @@ class Ledger:
         """Yield the cuts and outages that were still in the plant's queue at the end."""
         scenario = self._run.scenario
         for event in pending_events(scenario, self._run.events):
-            command, ticks = event.command, Interval(event.tick, NEVER)
+            ticks = Interval(event.tick, NEVER)
+            if isinstance(event, LeaderEvent):
+                if isinstance(unplug := event.action.command, Unplug):
+                    name = event_name(self._formatter, event)
+                    yield InjectedFault(
+                        FaultKind.OUTAGE, name, unplug, None, ticks, None, NOT_EXECUTED
+                    )
+                continue
+            command = event.command
             if isinstance(command, Unplug) and command.board not in scenario.sockets:
                 kind, board = FaultKind.OUTAGE, command.board
             elif isinstance(command, LinkChange) and command.changes.get("cut"):

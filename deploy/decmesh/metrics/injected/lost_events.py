@@ -6,12 +6,16 @@ for the rest of the run, as specified.
 """
 
 from collections import defaultdict, deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from operator import attrgetter
 from typing import NamedTuple
+
+from msgspec.structs import replace
 
 from decmesh.metrics.injected.history import FaultHistory
 from decmesh.metrics.injected.obstacles import Effects, Obstacle, link_fault_name
 from decmesh.metrics.injected.unplugs import Timeline, abandoned_unplugs, unplug_ticks
+from decmesh.recording.leader_events import named_events
 from protocol.process.streams import one_line
 from protocol.robot.body_changes import BodyCommand, Refit
 from protocol.robot.event_text import EventFormatter
@@ -25,15 +29,18 @@ from protocol.robot.events import (
     SensorFault,
     Unplug,
 )
+from protocol.robot.leader_events import LeaderEvent
 from protocol.robot.link_traces import LinkTraces, written_events
 from protocol.robot.modules import Attach, ModuleRejection
 from protocol.robot.scenario import Scenario, ScenarioEvent
+from protocol.robot.sensors import ALL
 
 QUEUED = (
     "was not executed: the plant executes one command per tick, and the run ended before its turn;"
     " use an earlier time or increase run.duration_s"
 )
 TOO_LATE = "was not executed: it is not before the end of the run; increase run.duration_s"
+ALREADY_PLUGGED = "the board was already plugged in; unplug it first"
 PREDICTED_MAX = 8
 
 
@@ -44,14 +51,19 @@ class LostEvent(NamedTuple):
     reason: str
 
 
-def event_name(formatter: EventFormatter, event: ScenarioEvent) -> str:
+def event_name(formatter: EventFormatter, event: ScenarioEvent | LeaderEvent) -> str:
     """Identify an event by its time and its command."""
-    return f"the event at {event.tick * formatter.tick_s:.10g} s ({formatter.event(event.command)})"
+    if isinstance(event, LeaderEvent):
+        text = formatter.leader_command(event.action)
+    else:
+        text = formatter.event(event.command)
+    return f"the event at {event.tick * formatter.tick_s:.10g} s ({text})"
 
 
 def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) -> Iterator[str]:
     """Yield a line for each lost event. Pending events are listed only for a `complete` run."""
     formatter, ticks = EventFormatter.from_scenario(scenario), scenario.run.ticks
+    scenario, unmatched = named_events(scenario, timeline)
     executed, pending = _matched(scenario, timeline)
     abandoned = abandoned_unplugs(scenario, timeline) if complete else set()
     lost = list(_without_effect(scenario, timeline, executed, abandoned))
@@ -63,13 +75,41 @@ def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) 
         elif not isinstance(event.command, LinkChange):
             lost.append(LostEvent(event, TOO_LATE))
     yield from (f"{event_name(formatter, event)} {reason}" for event, reason in lost)
+    if complete:
+        yield from leaderless_lines(scenario, unmatched)
     if complete and (schedule := scenario.rig.link_schedule):
         yield from map(one_line, schedule.untested)
 
 
-def pending_events(scenario: Scenario, timeline: Timeline) -> list[ScenarioEvent]:
-    """Return the events within the scenario's duration that a run did not reach."""
-    return [event for event in _matched(scenario, timeline)[1] if event.tick < scenario.run.ticks]
+def leaderless_lines(scenario: Scenario, events: Iterable[LeaderEvent]) -> Iterator[str]:
+    """Yield a line for each of some events for the leader that addressed no board."""
+    formatter = EventFormatter.from_scenario(scenario)
+    for event in events:
+        yield f"{event_name(formatter, event)} had no effect: {_why_no_leader(scenario, event)}"
+
+
+def _why_no_leader(scenario: Scenario, event: LeaderEvent) -> str:
+    command = event.action.command
+    if isinstance(command, Plug):
+        return "no board that was unplugged as the leader was absent"
+    if not scenario.election.enabled:
+        return "there is no leader without elections; name a joint"
+    problem = "there was not exactly one leader"
+    if isinstance(command, SensorFault) and any(
+        command.sensor not in (*scenario.sensor_names(board), ALL)
+        for board in scenario.legs[event.action.leg]
+    ):
+        problem += f", or it has no {command.sensor}"
+    return f"{problem}; use another time, or name a joint"
+
+
+def pending_events(scenario: Scenario, timeline: Timeline) -> list[ScenarioEvent | LeaderEvent]:
+    """Return the events within the scenario's duration that a run did not execute."""
+    scenario, unmatched = named_events(scenario, timeline)
+    events: list[ScenarioEvent | LeaderEvent] = [*_matched(scenario, timeline)[1], *unmatched]
+    return sorted(
+        (each for each in events if each.tick < scenario.run.ticks), key=attrgetter("tick")
+    )
 
 
 def event_warnings(scenario: Scenario) -> Iterator[str]:
@@ -80,7 +120,12 @@ def event_warnings(scenario: Scenario) -> Iterator[str]:
         tick, command = max(tick + 1, event.tick), event.command
         if tick < scenario.run.ticks:
             timeline += ((tick, effect) for effect in (command, *_expected_effects(command)))
-    lines = list(lost_event_lines(scenario, timeline, complete=True))
+    lines = list(lost_event_lines(replace(scenario, leader_events=()), timeline, complete=True))
+    if scenario.leader_events:  # Only the run shows which boards these unplug.
+        lines = [line for line in lines if not line.endswith(ALREADY_PLUGGED)]
+    if not scenario.election.enabled and len(scenario.boards) > 1:
+        starts = (event for event in scenario.leader_events if not event.action.is_end)
+        lines += leaderless_lines(scenario, starts)
     formatter = EventFormatter.from_scenario(scenario)
     effects = Effects(FaultHistory(scenario, timeline), scenario.run.ticks)
     lines += (
@@ -186,7 +231,7 @@ def _obstacle(
     if isinstance(command, Plug | Attach) and isinstance(effect, ModuleRejection):
         return effect.text
     if isinstance(command, Plug) and command.board in present:
-        return "the board was already plugged in; unplug it first"
+        return ALREADY_PLUGGED
     if isinstance(command, Unplug) and command.board not in removable:
         return "the board was not plugged in"
     if isinstance(command, BodyCommand) and not isinstance(effect, Refit):

@@ -131,7 +131,7 @@ def is_built_in(scenario: Scenario) -> bool:
 def longest_test_ticks(scenario: Scenario) -> int:
     """Return a duration that covers a test's run and its follow-up, whatever happens in them."""
     follow_up_s = FOLLOW_UP_S
-    if scenario.events:
+    if scenario.has_events:
         follow_up_s = TWO_LEGS_S if scenario.has_two_legs else FOLLOW_UP_S + TAIL_S
     follow_up_ticks = round(follow_up_s / scenario.run.tick_s)
     return scenario.run.ticks + max(follow_up_ticks, scenario.election.period_ticks)
@@ -203,7 +203,7 @@ def can_continue(metrics: RunMetrics) -> bool:
 
 def _planned(run: Trajectory, facts: dict[str, Any], tick: int) -> Trajectory:
     """Return an empty time range at a later tick, with the commands that are due before it."""
-    queued = (*queued_at_end(run.scenario, facts), *run.scenario.rig.late_plugs)
+    queued = (*queued_at_end(run, facts), *run.scenario.rig.late_plugs)
     events = list(run.events)
     for event in sorted((each for each in queued if each.tick < tick), key=attrgetter("tick")):
         events.append((event.tick, event.command))

@@ -161,10 +161,8 @@ def required_value(run: RunMetrics, name: str) -> float | None:
     legs, planar = legs_of(run, name)
     if legs:
         return worse_value(planar, [required_value(leg, planar) for leg in legs])
-    if name == FAILOVER:
-        return _failover_ms(run)
     if name not in RANKED:
-        return measure(run, name)
+        return _failover_ms(run) if name == FAILOVER else measure(run, name)
     family, rank = RANKED[name]
     percentiles = counted_percentiles(_ranked_samples(run, family))
     return percentiles[rank] if percentiles else None

@@ -27,11 +27,12 @@ from decmesh.scenario.ticks import ResolutionError, require_whole_ticks, roundin
 from decmesh.scenario.traces.files import read_trace
 from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot import events
-from protocol.robot.biped import CHAIN_JOINTS, PITCH_JOINTS, SEGMENTS, SIDES
+from protocol.robot.biped import CHAIN_JOINTS, LEGS, PITCH_JOINTS, SEGMENTS, SIDES
 from protocol.robot.biped_conflicts import unsupported_command
 from protocol.robot.body_changes import Load, Swap, segment_values
 from protocol.robot.events import DELAY_TICKS_MAX, Command, EventError, Pairs
 from protocol.robot.hardware import Segment
+from protocol.robot.leader_events import LeaderCommand, RoleCommand, role_names
 from protocol.robot.link_stack import PERMANENT, FaultStart, timed_fault
 from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.sensors import ALL, OK, Faultable, FaultKind
@@ -229,7 +230,7 @@ class ReferenceTable(EventTable):
 
     do: Literal["reference"]
     joint: str
-    """Joint of the affected board."""
+    """Joint of the affected board, or `leader`."""
     reference_deg: Annotated[float, Field(ge=-180, le=180)]
     """New reference angle."""
 
@@ -253,7 +254,7 @@ class PlugTable(EventTable):
 
     do: Literal["unplug", "plug"]
     joint: str
-    """Joint of the affected board."""
+    """Joint of the affected board, or `leader`."""
     link: SegmentSpecTable | None = None
     """Replacement segment installed with the board. Default: keep the current segment."""
     module: str | dict[str, Any] | None = None
@@ -283,7 +284,7 @@ class SensorFaultTable(EventTable, FaultAmounts):
 
     do: Literal["sensor"]
     joint: str
-    """Joint of the affected board."""
+    """Joint of the affected board, or `leader`."""
     sensor: Faultable = "encoder"
     """Affected sensor."""
     fault: FaultKind
@@ -299,7 +300,7 @@ class MotorFaultTable(EventTable):
 
     do: Literal["motor"]
     joint: str
-    """Joint of the affected motor."""
+    """Joint of the affected motor, or `leader`."""
     fault: events.MotorFaultKind
     """off: no torque; weak: a lower limit; stuck: the last torque; jammed: locked; ok: clear."""
     share: Probability | None = None
@@ -443,7 +444,7 @@ def _permanent(change: events.LinkChange, *, protected: bool) -> events.LinkChan
 
 def commands(
     event: "AnyEvent", context: EventContext, number: int = 1
-) -> list[tuple[int, Command]]:
+) -> Sequence[tuple[int, Command | LeaderCommand]]:
     """Resolve an `[[event]]` table to commands with their ticks. Raises `ResolutionError`.
 
     A link fault gives actions for a `LinkStack`, in which `number` identifies it. The end of a
@@ -461,6 +462,8 @@ def commands(
         return _link_actions(event, tick, context, number)
     if context.two_legs and (sided := _on_both_sides(event, context)):
         return [entry for one in sided for entry in commands(one, context, number)]
+    if isinstance(event, JointTable) and event.joint in _roles(context):
+        return _for_leader(event, context, number)
     scheduled = [(tick, _command(event, context))]
     if isinstance(event, PlugTable) and event.link is not None:
         board = _index(event.joint, context.joints, "joint")
@@ -475,12 +478,40 @@ def commands(
     return scheduled
 
 
+JointTable = PlugTable | SensorFaultTable | MotorFaultTable | ReferenceTable
+"""The event tables that name a joint, or the leader."""
+
+
+def _roles(context: EventContext) -> list[str]:
+    return [name for name in role_names(two_legs=context.two_legs) if name not in context.joints]
+
+
+def _for_leader(
+    event: JointTable, context: EventContext, number: int
+) -> list[tuple[int, LeaderCommand]]:
+    """Resolve an event as if the leader were board 0, and had every sensor of its leg."""
+    for key in ("link", "module"):
+        if getattr(event, key, None) is not None:
+            raise ResolutionError(f"{key}: not allowed for {event.joint}; name a joint")
+    leg = role_names(two_legs=context.two_legs).index(event.joint)
+    boards = LEGS[leg] if context.two_legs else range(len(context.joints))
+    sensors = [*dict.fromkeys(name for board in boards for name in context.sensors[board])]
+    alone = context._replace(joints=[event.joint], sensors=[sensors], sockets=(), two_legs=False)
+    steps = commands(event, alone)
+    return [
+        (tick, LeaderCommand(leg, command, number if steps[1:] else 0))
+        for tick, command in steps
+        if isinstance(command, RoleCommand)
+    ]
+
+
 def _on_both_sides(event: "AnyEvent", context: EventContext) -> "list[AnyEvent]":
     """Return the events that one without a side stands for; empty if it names a side or nothing.
 
     A push or wrench is shared between the two sides of a segment, but the trunk is one rigid body.
     """
-    key, names = "joint", context.joints
+    names: Sequence[str]
+    key, names = "joint", [*context.joints, *_roles(context)]
     if hasattr(event, "segment"):
         key, names = "segment", context.segments
     name = getattr(event, key, None)

@@ -91,4 +91,4 @@ def verdict_line(
 
 
 def _has_faults(scenario: Scenario) -> bool:
-    return bool(scenario.events or scenario.link_faults)
+    return scenario.has_events or bool(scenario.link_faults)

@@ -11,6 +11,7 @@ from decmesh.metrics.judging.follow_up import FOLLOW_UP_S
 from decmesh.scenario.inverse_events import pairs_of
 from decmesh.scenario.schema.event_tables import LinkFaultTable, PushTable
 from decmesh.scenario.schema.units import Table, duration
+from protocol.robot.leader_events import role_names
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensor_stack import affected_sensors
 from protocol.robot.sensors import OK
@@ -119,9 +120,14 @@ class Factors:
         elif kind in ("sensor", "motor", "unplug", "plug") and not {"module", "link"} & set(table):
             name, sensor = table["joint"], table.get("sensor", "encoder")
             sides = (name, f"left_{name}", f"right_{name}") if scenario.has_two_legs else (name,)
-            for board in (i for i, joint in enumerate(scenario.joints) if joint in sides):
-                for each in affected_sensors(sensor, scenario.sensor_names(board)):
-                    yield kind.removeprefix("un"), scenario.joints[board], each
+            roles = zip(role_names(two_legs=scenario.has_two_legs), scenario.legs, strict=True)
+            targets = dict(roles) | {
+                joint: range(i, i + 1) for i, joint in enumerate(scenario.joints)
+            }
+            for target in filter(targets.__contains__, sides):
+                for board in targets[target]:
+                    for each in affected_sensors(sensor, scenario.sensor_names(board)):
+                        yield kind.removeprefix("un"), target, each
 
 
 def link_values(table: Table) -> dict[str, float]:

@@ -96,7 +96,10 @@ class FailedRun:
         run = self.scenario.run
         run = replace(run, ticks=run.ticks + round(ceil(later_s + TAIL_S) / run.tick_s))
         keys = self.tree.get("run", {}) | {"duration_s": duration(run.ticks, run.tick_s)}
-        scenario, tree = replace(self.scenario, run=run, events=()), self.tree | {"run": keys}
+        scenario, tree = (
+            replace(self.scenario, run=run, events=(), leader_events=()),
+            self.tree | {"run": keys},
+        )
         if scenario.requirements:
             tree["require"] = texts = longer_requirements(scenario.requirements, {})
             scenario = replace(scenario, rig=replace(scenario.rig, requirements=tuple(texts)))
@@ -172,6 +175,7 @@ def from_recording(analysis: RunAnalysis, custom: CustomParts) -> FailedRun:
         run.scenario,
         run=replace(run.scenario.run, ticks=ticks),
         events=(),
+        leader_events=(),
         failsafe=Origin(recording.facts).failsafe(run.scenario, 0),
     )
     tree = scenario_tables(scenario) | recorded_tables(recording, ticks)
@@ -234,6 +238,7 @@ def _with_events(scenario: Scenario, tree: Table) -> Scenario:
     links = [InitialLinkFaultTable.model_validate(table) for table in tree["link"]]
     new = resolve_events(links, _EVENTS.validate_python(tree["event"]), event_context_of(scenario))
     rig = replace(scenario.rig, link_schedule=new.link_schedule, late_plugs=new.late_plugs)
-    scenario = check(replace(scenario, link_faults=new.link_faults, events=new.events, rig=rig))
+    scenario = replace(scenario, link_faults=new.link_faults, events=new.events, rig=rig)
+    scenario = check(replace(scenario, leader_events=new.leader_events))
     check_socket_events(scenario)
     return scenario

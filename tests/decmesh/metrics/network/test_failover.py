@@ -1,0 +1,125 @@
+"""The time to fail over, against the recorded enabling variables."""
+
+import random
+from math import inf
+
+import pytest
+
+import decmesh
+from decmesh.metrics.measures import lower_bounds
+from decmesh.metrics.network.failover import failovers
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.recording import trajectory
+from decmesh.studies.study.requirements import row_results
+from decmesh.studies.study.task import StudyTask, run_task
+from protocol.robot.states import State
+
+STOPPED = 0, State.SYNCING, State.SAFE, State.FAULT
+JOINTS = "ankle", "knee", "hip", "leader"
+UNPLUG = {"at_s": 1.01, "do": "unplug", "joint": "hip", "duration_s": 0.55}
+
+
+def paper(events, duration_s=1.7, **keys):
+    keys |= {"run.duration_s": duration_s, "unattended.how": "braked", "event": events}
+    return decmesh.Scenario("paper", keys)
+
+
+def brute_force(run):
+    """Return the ticks from each loss to a single leader; infinite without one."""
+    states, enabled = run.state.tolist(), run.enabled.tolist()
+    leaders = [
+        [i for i, state in enumerate(row) if enabled[tick][i] and state not in STOPPED]
+        for tick, row in enumerate(states)
+    ]
+    return [
+        next((later - tick for later in range(tick, run.ticks) if len(leaders[later]) == 1), inf)
+        for tick in range(1, run.ticks)
+        for board in leaders[tick - 1]
+        if states[tick][board] in STOPPED
+    ]
+
+
+def random_event(rng):
+    kind = rng.choice(
+        [
+            {"do": "unplug", "joint": rng.choice(JOINTS)},
+            {"do": "unplug", "joint": "leader"},
+            {"do": "sensor", "joint": rng.choice(JOINTS), "fault": "off"},
+            {"do": "cut", "link": rng.choice(["ankle-knee", "knee-hip"])},
+        ]
+    )
+    return kind | {"at_s": rng.randrange(5, 590) / 1e3, "duration_s": rng.randrange(1, 250) / 1e3}
+
+
+@pytest.mark.parametrize("seed", range(24))
+def test_the_failover_equals_a_search_of_the_enabling_variables(seed, monkeypatch):
+    rng = random.Random(seed)
+    protocol = rng.choice([{}, {"election.protocol": "quorum", "election.rounds": 6}])
+    events = [random_event(rng) for _ in range(4)]
+    run = trajectory.simulated(decmesh.Robot(paper(events, 0.6, **protocol)).scenario)
+    expected, metrics = brute_force(run), RunMetrics(run)
+    summary = metrics.failover_summary
+    assert (summary.failover_losses, summary.failover_lower_bound) == (
+        len(expected),
+        inf in expected,
+    )
+    assert [inf if led is None else led - tick for _, tick, led in metrics.failovers] == expected
+    if inf not in expected:
+        assert summary.failover_ms == max(expected, default=0)
+    monkeypatch.setattr(
+        trajectory, "blocks", lambda rows: (slice(i, min(i + 7, rows)) for i in range(0, rows, 7))
+    )
+    assert failovers(run) == metrics.failovers, "the blocks of a long run do not matter"
+
+
+def test_the_time_to_leader_misses_a_loss_within_an_epoch():
+    result = decmesh.run(paper([UNPLUG]))
+    assert (result.measures["leader_max_ms"], result.measures["failover_ms"]) == (2, 92)
+    assert result.summary["consensus"]["failover_ms"] == 92
+
+
+def test_a_board_in_its_safe_state_is_lost():
+    fault = {"at_s": 1.01, "do": "sensor", "joint": "hip", "fault": "off", "duration_s": 0.2}
+    run = decmesh.run(paper([fault])).ticks
+    (loss,) = failovers(run)
+    assert run.state[loss.tick, loss.board] == State.SAFE
+    assert loss.leader_tick == 1102
+
+
+def test_it_is_zero_without_a_loss_and_undefined_without_elections():
+    assert decmesh.run(paper([UNPLUG | {"joint": "knee"}])).measures["failover_ms"] == 0
+    assert (
+        decmesh.run(paper([], 0.2, **{"election.enabled": False})).measures["failover_ms"] is None
+    )
+
+
+def row_of(events, requirement, **keys):
+    scenario = decmesh.Robot(paper(events, 1.05, require=[requirement], **keys)).scenario
+    row = run_task(StudyTask(0, scenario, further=False))
+    return row, *row_results([requirement], row)
+
+
+@pytest.mark.slow
+def test_the_follow_up_ends_a_failover_that_outlasts_the_run():
+    result = decmesh.run(paper([UNPLUG], 1.05, require=["failover_ms <= 92"]))
+    assert result.measures["failover_ms"] == 92
+    assert lower_bounds(RunMetrics(result.ticks)) == ["failover_ms"]
+    row, judged = row_of([UNPLUG], "failover_ms <= 92")
+    assert (row["failover_ms"], row["lower_bounds"]) == (40, "failover_ms")
+    assert (judged.value, judged.met) == (92, True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("requirement", ["failover_ms <= 5000", "failover_ms >= 0"])
+def test_without_a_new_leader_every_requirement_is_violated(requirement):
+    events = [{"at_s": 1.01, "do": "unplug", "joint": joint} for joint in ("hip", "knee", "ankle")]
+    _, judged = row_of(events, requirement)
+    assert not judged.met
+    assert "no leader followed" in judged.message
+
+
+def test_a_row_of_an_earlier_release_cannot_be_judged():
+    row = run_task(StudyTask(0, decmesh.Robot(paper([], 0.2)).scenario, further=False))
+    del row["failover_ms"]
+    with pytest.raises(KeyError):
+        row_results(["failover_ms <= 5"], row)
