@@ -198,9 +198,11 @@ class Scenario(
         return self.rig.requirements
 
     @property
-    def has_events(self) -> bool:
-        """Whether any command is scheduled."""
-        return bool(self.events or self.leader_events)
+    def event_ticks(self) -> list[int]:
+        """The ticks of all scheduled commands, including those for the leader."""
+        return sorted(
+            [each.tick for each in self.events] + [each.tick for each in self.leader_events]
+        )
 
     @property
     def sockets(self) -> frozenset[int]:

@@ -115,7 +115,8 @@ def _resolves_to(
         actions = commands(_EVENT.validate_python(table), context)
     except ValueError:
         return False
-    actual = LinkStack(scenario.adjacency, initial_link_changes(scenario)).expand(actions)
+    plain = [(tick, action) for tick, action in actions if isinstance(action, Command)]
+    actual = LinkStack(scenario.adjacency, initial_link_changes(scenario)).expand(plain)
     actual_commands, expected_commands = (
         [(tick, normalised(command, scenario)) for tick, command in entries]
         for entries in (actual, expected)

@@ -84,7 +84,7 @@ def stored_status(scenario: Scenario, entry: dict[str, Any]) -> RunStatus:
         raise KeyError("verdicts")
     if status.ending == COMPLETE and COLLAPSE_CHECKED not in entry:
         lean_deg2_s = (entry.get("lean_deg") or 0.0) ** 2 * entry.get("ended_s", 0.0)
-        can_hit_stop = scenario.has_events and any(board.stops for board in scenario.boards)
+        can_hit_stop = scenario.event_ticks and any(board.stops for board in scenario.boards)
         lost_posture = gates.COLLAPSE_SIGNS.intersection(status.kinds)
         if lost_posture or can_hit_stop or lean_deg2_s > LEAN_MAX_DEG2_S:
             raise KeyError(COLLAPSE_CHECKED)

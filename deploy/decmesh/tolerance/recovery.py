@@ -91,9 +91,7 @@ def run_until_recovered(
 
 def _first_checkpoint(scenario: Scenario, end_tick: int, expected: Checkpoints) -> int:
     """Return the number of the first checkpoint that counts towards a recovery."""
-    quiet_tick = max(
-        [end_tick, *(event.tick for event in (*scenario.events, *scenario.leader_events))]
-    )
+    quiet_tick = max([end_tick, *scenario.event_ticks])
     angles_rad = np.array(expected)[:, : len(scenario.boards)]
     moving = np.flatnonzero(np.abs(angles_rad - angles_rad[-1]).max(axis=1) > REMAINING_RAD)
     return max(quiet_tick // _interval_ticks(scenario), int(moving.max(initial=0))) + 1

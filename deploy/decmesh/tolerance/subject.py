@@ -76,7 +76,7 @@ class Subject:
             return extended_ticks
         slow_falls = (
             event.tick + ceil(TWO_LEGS_S / self.tick_s)
-            for event in (*self.scenario.events, *self._as_leader(0))
+            for event in (*self.scenario.events, *self._leader_commands)
             if self.scenario.has_two_legs and isinstance(event.command, MotorFault | Unplug)
         )
         return max([extended_ticks + ceil(FOLLOW_UP_S / self.tick_s), *slow_falls])
@@ -183,10 +183,11 @@ class Subject:
             ]
         return any(first <= end_tick and fault.start_tick <= last for first, last in absences)
 
-    def _as_leader(self, board: int) -> list[ScenarioEvent]:
-        """Return the scenario's events for a leader as if they all addressed one board."""
+    @property
+    def _leader_commands(self) -> list[ScenarioEvent]:
+        """The scenario's events for a leader, without a meaningful board."""
         events = self.scenario.leader_events
-        return [ScenarioEvent(event.tick, event.action.on(board)) for event in events]
+        return [ScenarioEvent(event.tick, event.action.command) for event in events]
 
     def _leader_absences(self, board: int) -> Iterator[tuple[int, int]]:
         """Yield the outages of a board's leader. Another fault can make any board the leader."""

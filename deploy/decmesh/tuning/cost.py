@@ -91,9 +91,7 @@ def _trial(scenario: Scenario) -> Scenario:
 
 def trial_s(scenario: Scenario) -> float:
     """Return how long each candidate is simulated."""
-    times_s = [
-        event.tick * scenario.run.tick_s for event in (*scenario.events, *scenario.leader_events)
-    ]
+    times_s = [tick * scenario.run.tick_s for tick in scenario.event_ticks]
     ends_s = [time_s + AFTER_EVENT_S for time_s in times_s if time_s < TRIAL_MAX_S]
     return min(max([TRIAL_S, *ends_s]), TRIAL_MAX_S)
 

@@ -131,7 +131,7 @@ def is_built_in(scenario: Scenario) -> bool:
 def longest_test_ticks(scenario: Scenario) -> int:
     """Return a duration that covers a test's run and its follow-up, whatever happens in them."""
     follow_up_s = FOLLOW_UP_S
-    if scenario.has_events:
+    if scenario.event_ticks:
         follow_up_s = TWO_LEGS_S if scenario.has_two_legs else FOLLOW_UP_S + TAIL_S
     follow_up_ticks = round(follow_up_s / scenario.run.tick_s)
     return scenario.run.ticks + max(follow_up_ticks, scenario.election.period_ticks)

@@ -91,4 +91,4 @@ def verdict_line(
 
 
 def _has_faults(scenario: Scenario) -> bool:
-    return scenario.has_events or bool(scenario.link_faults)
+    return bool(scenario.event_ticks or scenario.link_faults)
