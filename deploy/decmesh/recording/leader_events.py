@@ -31,11 +31,11 @@ def named_events(scenario: Scenario, timeline: Sequence[tuple[int, Event]]) -> N
     """Match the events for the leader with the recorded commands."""
     if not scenario.leader_events:
         return NamedEvents(scenario, [])
-    unclaimed: dict[int, Scheduled | None] = {
-        tick: normalised(event, scenario) if isinstance(event, Command) else event
-        for tick, event in timeline
-        if isinstance(event, Scheduled)
-    }
+    unclaimed: dict[int, list[Scheduled]] = {}
+    for tick, recorded in timeline:
+        if isinstance(recorded, Scheduled):
+            plain = normalised(recorded, scenario) if isinstance(recorded, Command) else recorded
+            unclaimed.setdefault(tick, []).append(plain)
     for event in scenario.events:
         if hasattr(event.command, "board"):
             _claim(unclaimed, event.tick, [event.command])
@@ -64,11 +64,12 @@ def named_events(scenario: Scenario, timeline: Sequence[tuple[int, Event]]) -> N
 
 
 def _claim(
-    unclaimed: dict[int, Scheduled | None], due_tick: int, commands: Sequence[Command]
+    unclaimed: dict[int, list[Scheduled]], due_tick: int, commands: Sequence[Command]
 ) -> int | None:
-    """Find one of some commands in the series from `due_tick`; mark it and return its index."""
+    """Find one of some commands in the series from `due_tick`; remove it and return its index."""
     for tick in takewhile(unclaimed.__contains__, count(due_tick)):
-        if (found := unclaimed[tick]) in commands:
-            unclaimed[tick] = None
-            return commands.index(found)
+        for index, command in enumerate(commands):
+            if command in unclaimed[tick]:
+                unclaimed[tick].remove(command)
+                return index
     return None
