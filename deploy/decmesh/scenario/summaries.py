@@ -11,7 +11,10 @@ from protocol.robot.scenario import Scenario
 
 SUMMARIES = {
     "add-module": "A head is plugged into a free socket, then detached and replaced by a mast.",
-    "backpack": "A 15 kg backpack is added to a standing body; automatic gains adapt to the load.",
+    "backpack": (
+        "A 15 kg load is added; the knee chatters and fails a test's follow-up, unless"
+        " --set board.knee.servo.kd_s=0.09 is given."
+    ),
     "bad-sensors": "Sensor faults in sequence: stuck, garbage, off, slow, delayed, intermittent.",
     "biped": "Two legs rise from a bow in 3D, and stand although a cable in the left leg is cut.",
     "blackout": "The ankle-knee link is cut in both directions for 1 s during the movement.",
