@@ -9,6 +9,7 @@ import sys
 from multiprocessing import active_children
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -137,9 +138,12 @@ def test_cluster_gives_the_same_rows_as_one_process(tmp_path: Path) -> None:
         if len(done) == 50:
             os.kill(next(iter(pids.values())), signal.SIGKILL)
 
-    with distributed.LocalCluster(
-        n_workers=3, threads_per_worker=1, dashboard_address=None
-    ) as cluster:
+    with (
+        patch.dict(os.environ),  # Dask sets PYTHONHASHSEED, which would disable the fork servers.
+        distributed.LocalCluster(
+            n_workers=3, threads_per_worker=1, dashboard_address=None
+        ) as cluster,
+    ):
         with distributed.Client(cluster) as client:
             pids = client.run(os.getpid)
         with (
