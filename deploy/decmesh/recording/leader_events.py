@@ -31,14 +31,7 @@ def named_events(scenario: Scenario, timeline: Sequence[tuple[int, Event]]) -> N
     """Match the events for the leader with the recorded commands."""
     if not scenario.leader_events:
         return NamedEvents(scenario, [])
-    unclaimed: dict[int, list[Scheduled]] = {}
-    for tick, recorded in timeline:
-        if isinstance(recorded, Scheduled):
-            plain = normalised(recorded, scenario) if isinstance(recorded, Command) else recorded
-            unclaimed.setdefault(tick, []).append(plain)
-    for event in scenario.events:
-        if hasattr(event.command, "board"):
-            _claim(unclaimed, event.tick, [event.command])
+    unclaimed = _unclaimed(scenario, timeline)
     own = ((event.tick, event.command) for event in scenario.events)
     events, unmatched, ends = list[ScenarioEvent](), list[LeaderEvent](), dict[object, int]()
     late_plugs = list(scenario.rig.late_plugs)
@@ -61,6 +54,21 @@ def named_events(scenario: Scenario, timeline: Sequence[tuple[int, Event]]) -> N
     rig = replace(scenario.rig, late_plugs=tuple(sorted(late_plugs, key=attrgetter("tick"))))
     named = replace(scenario, events=tuple(events), leader_events=(), rig=rig)
     return NamedEvents(named, unmatched)
+
+
+def _unclaimed(
+    scenario: Scenario, timeline: Sequence[tuple[int, Event]]
+) -> dict[int, list[Scheduled]]:
+    """Return the commands of each tick that had any, without those of events that name a joint."""
+    unclaimed: dict[int, list[Scheduled]] = {}
+    for tick, recorded in timeline:
+        if isinstance(recorded, Scheduled):
+            plain = normalised(recorded, scenario) if isinstance(recorded, Command) else recorded
+            unclaimed.setdefault(tick, []).append(plain)
+    for event in scenario.events:
+        if hasattr(event.command, "board"):
+            _claim(unclaimed, event.tick, [event.command])
+    return unclaimed
 
 
 def _claim(

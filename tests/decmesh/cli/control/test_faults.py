@@ -9,7 +9,7 @@ import typer
 from decmesh.cli.control import faults
 from protocol.robot.events import MotorFault, SensorFault
 
-STATUS = SimpleNamespace(joints=["ankle", "knee"], tick_s=0.002)
+STATUS = SimpleNamespace(biped=None, joints=["ankle", "knee"], tick_s=0.002)
 
 
 @pytest.fixture
