@@ -31,7 +31,7 @@ NORMAL_STATES = ("syncing", "running")
 ALERTING_STATES = (*FAIL_OPERATIONAL, State.RECKONING, State.SAFE)
 """The end of each of these states alerts a board."""
 RULES_ADVICE = (
-    "version 3 of the fail-operational rules handles a fault of this run better than version 2;"
+    "version 2 of the fail-operational rules handles one of these faults worse than version 3;"
     " set failsafe.rules=3"
 )
 

@@ -5,6 +5,7 @@ from functools import partial
 from pathlib import Path
 
 from decmesh.launch.emulation import check_emulation, reject_serial_chips
+from decmesh.metrics.failsafe import RULES_ADVICE
 from decmesh.metrics.judging.requirements import check_in_process, check_requirements
 from decmesh.scenario.messages.link_notes import SHORTER_BURSTS
 from decmesh.scenario.reading import WrittenScenario
@@ -44,7 +45,8 @@ from decmesh.tolerance.start_times import EARLY_RUNS, EARLY_S, StartTimes
 from decmesh.tolerance.subject import Subject
 from decmesh.tolerance.trial import Trial, TrialResult
 from decmesh.tolerance.untested import LINKS, FaultType, plan_types, target_types, untested_faults
-from protocol.robot.scenario import ScenarioError, lockstep_overrides
+from protocol.robot.failsafe import SECOND
+from protocol.robot.scenario import Scenario, ScenarioError, lockstep_overrides
 
 
 class StressTest:
@@ -208,6 +210,7 @@ class StressTest:
         notes = list(runner.notes(with_fault_free=not has_failed))
         if not (execution.is_stopped or has_failed):  # Otherwise, more runs would not help.
             notes += [*_budget_notes(result, self.options), *self._share_notes()]
+        notes += _rules_notes(self.scenario, execution)
         counted = [plan for plan, outcome in execution.outcomes.items() if not outcome.rested]
         searched = self._searched_types()
         return result._replace(
@@ -326,6 +329,19 @@ class StressTest:
                 "The budget is too small to confirm every claim. Omit --runs, or use at least"
                 f" --runs {BASELINE_RUNS + runs_to_confirm(tests)}."
             )
+
+
+def _rules_notes(scenario: Scenario, execution: Execution) -> Iterator[str]:
+    """Recommend version 3 of the rules if a run failed by a fault that it cures."""
+    failed = (plan for plan, outcome in execution.outcomes.items() if outcome.failed)
+    if scenario.failsafe == SECOND and any(
+        fault.value == "garbage"
+        and fault.target.name.endswith(".gyroscope")
+        and fault.target.boards[0] in scenario.holders
+        for plan in failed
+        for fault in plan.faults
+    ):
+        yield RULES_ADVICE
 
 
 def _budget_notes(result: StressResult, options: StressOptions) -> Iterator[str]:

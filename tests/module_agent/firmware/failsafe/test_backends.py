@@ -67,7 +67,7 @@ def random_scenario(seed):
         if random.random() < 0.5:
             missing = {"probability": random.choice((0.05, 0.5))}
             events.append(sensor(f"{joint}.{name}", "intermittent", 0.0) | missing)
-    return scenario(events, DURATION_S, *settings, source=source)
+    return scenario(events, DURATION_S, f"failsafe.rules={2 + seed % 2}", *settings, source=source)
 
 
 def compare(robot):
@@ -104,7 +104,8 @@ def random_biped(seed):
         for target in targets
     ]
     events = [table for fault in faults for table in event_tables(fault, 1e-3)]
-    return scenario(events, DURATION_S, *settings, source="biped")
+    rules = f"failsafe.rules={2 + seed % 2}"
+    return scenario(events, DURATION_S, rules, *settings, source="biped")
 
 
 @needs_mujoco

@@ -144,6 +144,7 @@ def random_scenario(seed):
     settings += [RING] * (seed in RING_SEEDS)
     if random.random() < 0.5:
         settings.append(f"network.neighbour_timeout_ms={random.choice((1, 5, 10))}")
+    settings.insert(0, f"failsafe.rules={2 + seed % 2}")
     return resolved(written, ["run.mode=realtime", "run.duration_s=0.3", *settings])
 
 
