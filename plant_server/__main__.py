@@ -158,7 +158,9 @@ def _serve(
             return ExitCode.NO_OUTPUT
         finally:
             ignore_signals()
-            delete_credentials(rig)
+            # After a killed launcher, the waiting boards need the secret to join the next plant.
+            if not (options.by_hand and options.input_ended()):
+                delete_credentials(rig)
     if not options.progress:
         _log(_unchecked_warnings_line(kept_spool))
     return _report(outcome, runtime, scenario, options)

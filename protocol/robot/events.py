@@ -430,8 +430,8 @@ def tag_of(kind: "Event | type[Event]") -> str:
 
 EVENTS: dict[str, type[Event]] = {tag_of(kind): kind for kind in get_args(Event)}
 COMMANDS: dict[str, type[Event]] = {tag_of(kind): kind for kind in get_args(Command)}
-_DERIVED = tag_of(StackedSensorFault)
-"""The tag that only the plant uses, and that error messages therefore do not suggest."""
+_DERIVED = tag_of(StackedSensorFault), tag_of(MidwayUnplug)
+"""The tags that only the plant and `save` use, and that error messages therefore do not suggest."""
 _PARAMETERS = LinkParameters.__annotations__
 _INDEX_FIELDS = {
     kind: [
@@ -574,7 +574,7 @@ def _error_message(error: Exception, values: Any, kinds: dict[str, type[Event]])
     if not isinstance(tag, str):
         return f"invalid event {str(values)[:40]}; expected [kind, ...]"
     if tag not in kinds:
-        expected = ", ".join(kind for kind in kinds if kind != _DERIVED)
+        expected = ", ".join(kind for kind in kinds if kind not in _DERIVED)
         return f"unknown kind {tag[:24]!r}; expected one of {expected}"
     path, reason = decode_problem(error, values)
     if not path:

@@ -9,6 +9,7 @@ import pytest
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.reading import read_recording
 from protocol.process.exit_codes import ExitCode
+from protocol.process.rig_folder import secret_file
 from tests.commands import decmesh
 from tests.system.lan import IMMOVABLE, REALTIME
 from tests.system.rig import TIMEOUT_S, eventually, full_speed, output_of, status_of
@@ -108,9 +109,12 @@ def test_an_in_process_run_is_rejected():
 
 
 def test_the_boards_of_a_killed_plant_wait_for_another(make_rig):
-    plant, boards = start(make_rig(), "--pace=0.05")
+    rig = make_rig()
+    plant, boards = start(rig, "--pace=0.05")
+    secret = secret_file(rig.scenario.rig.base_port).read_text()
     plant.kill()
     assert [board.wait(TIMEOUT_S) for board in boards.values()] == [ExitCode.PEER_LOST] * 3
+    assert secret_file(rig.scenario.rig.base_port).read_text() == secret, "the next plant uses it"
 
 
 @pytest.mark.parametrize("restarts", [True, False])
