@@ -1,6 +1,8 @@
 """`--hot-plug`: the end of a board's process is an injected unplug. Also the restart of a plant."""
 
 import json
+import os
+import re
 import signal
 from pathlib import Path
 
@@ -100,6 +102,21 @@ def test_without_the_option_the_verdict_names_it(make_rig):
     full_speed(rig.address, plant)
     assert plant.wait(TIMEOUT_S) == ExitCode.PEER_LOST
     assert "--hot-plug" in output_of(plant).partition("FAIL")[2]
+
+
+def test_a_launched_realtime_board_can_be_killed_and_plugged_in(make_rig):
+    rig = make_rig(*REALTIME, *IMMOVABLE, BRAKED, "run.duration_s=1000")
+    run = rig.start("decmesh", "run", str(rig.file), "--hot-plug", "--out=out")
+    assert decmesh("status", "--wait").returncode == ExitCode.OK
+    reach(rig, 1)
+    os.kill(int(re.search(r"hip \(pid (\d+)", output_of(run))[1]), signal.SIGKILL)
+    eventually(lambda: "hip was unplugged" in output_of(run))
+    control(rig, "plug", "hip")
+    reach(rig, max(status_of(rig.address)["tick"], 0) + 10)
+    control(rig, "stop")
+    run.wait(TIMEOUT_S)
+    assert summary()["deaths"] == []
+    assert 2 in [fault.board for fault in RunAnalysis(read_recording(Path("out"))).ledger.applied]
 
 
 def test_an_in_process_run_is_rejected():
