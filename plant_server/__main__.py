@@ -11,7 +11,6 @@ from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
-from threading import Event
 
 import zenoh
 
@@ -54,7 +53,7 @@ def main() -> int:
     try:
         stop_on_signals()
         from_launcher: SimpleQueue[str] = SimpleQueue()
-        input_ended = stop_at_end_of_input(from_launcher.put) if arguments.lifeline else Event()
+        lifeline = stop_at_end_of_input(from_launcher.put) if arguments.lifeline else None
         scenario = load(arguments.scenario, arguments.set)
         check_steps(scenario)
         print_edit_note()
@@ -74,7 +73,7 @@ def main() -> int:
             zenoh_config=arguments.zenoh_config,
             priority=arguments.realtime_priority,
             hot_plug=arguments.hot_plug,
-            input_ended=input_ended.is_set,
+            input_ended=lambda: lifeline is not None and lifeline.is_set(),
         )
         return serve(scenario, options)
     except ScenarioError as error:
@@ -276,11 +275,7 @@ def _arguments() -> argparse.Namespace:
         action="store_true",
         help="with --progress: boards are started and stopped manually, not by a launcher",
     )
-    parser.add_argument(
-        "--hot-plug",
-        action="store_true",
-        help="count the end of a board's process as an unplug, not as a death",
-    )
+    parser.add_argument("--hot-plug", action="store_true", help="a board that exits is unplugged")
     parser.add_argument(
         "--zenoh-config",
         type=Path,

@@ -5,6 +5,7 @@ program, which analyses nothing.
 """
 
 import os
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -33,7 +34,7 @@ from decmesh.cli.options.run_shortcuts import (
     with_shortcuts,
 )
 from decmesh.cli.options.strict import AllowOption, GateOptions, StrictOption
-from decmesh.cli.recorded_run import run_and_record
+from decmesh.cli.recorded_run import RunOutcome, run_and_record
 from decmesh.cli.run import HotPlugOption, ReportOption, zenoh_options
 from decmesh.cli.run_printing import VerboseOption, run_and_print
 from decmesh.cli.run_verdict import exit_code, with_junit
@@ -147,16 +148,22 @@ def plant(
         remember_run(spool)
         become("plant_server", options)
     else:
-        if lifeline:
-            stop_at_end_of_input(forced=False)  # Saving a long run takes time.
-        placement = Placement(spool, fixed_port=True)
-        launch = partial(run_and_record, resolved, twin=False, by_hand=True, label=resolved.name)
-        launch = partial(launch, plant_options=options, placement=placement)
-        launch = partial(with_junit, partial(launch, gate=gate), gate)
+        launch = _prepare_launch(resolved, options, spool, gate, lifeline=lifeline)
         outcome = run_and_print(
             launch, folder, gate=gate, as_json=as_json, report=report, verbose=verbose
         )
         raise typer.Exit(exit_code([outcome], gate))
+
+
+def _prepare_launch(
+    scenario: Scenario, options: list[str], spool: Path | None, gate: GateOptions, *, lifeline: bool
+) -> Callable[..., RunOutcome]:
+    """Watch the lifeline, if any, and return the function that runs and records the plant."""
+    if lifeline:
+        stop_at_end_of_input(forced=False)  # Saving a long run takes time.
+    launch = partial(run_and_record, scenario, twin=False, by_hand=True, label=scenario.name)
+    launch = partial(launch, plant_options=options, placement=Placement(spool, fixed_port=True))
+    return partial(with_junit, partial(launch, gate=gate), gate)
 
 
 def _source(name: Text, scenario: Text) -> str:

@@ -186,29 +186,42 @@ def run(
     resolved = required(loaded, require, recorded=True, twin=twin)
     gate = GateOptions(strict, allow or (), junit)
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
-    _check_launch(
-        twin=twin, by_hand=by_hand, namespaces=namespaces, clients=bool(zenoh_config or live)
-    )
-    if twin and hot_plug:
-        raise typer.BadParameter(
-            "--twin has no board processes to stop and cannot be combined with --hot-plug"
-        )
+    clients = bool(zenoh_config or live)
+    _check_launch(twin=twin, by_hand=by_hand, namespaces=namespaces, clients=clients)
     _print_notes(source, overrides, pace, rate, twin=twin)
     losses = _checked_losses(resolved, cable_loss or [], namespaces=namespaces)
     target = gdb_target(resolved, gdb, patience=patience, by_hand=by_hand, namespaces=namespaces)
     check_emulation(resolved)
     options = _plant_options(resolved, patience, zenoh_config, pace, live=live)
     options += _priority_options(resolved) if realtime_priority else []
-    options += ["--hot-plug"] if hot_plug else []
+    options += _hot_plug_options(twin=twin) if hot_plug else []
     folder = new_folder(out_folder, resolved.name)
     launch = partial(run_and_record, resolved, label=resolved.name, twin=twin, by_hand=by_hand)
     launch = partial(launch, namespaces=namespaces, cable_losses=losses, plant_options=options)
-    launch = partial(with_junit, partial(launch, gdb=target, gate=gate), gate)
-    run_once = partial(
-        run_and_print, launch, gate=gate, as_json=as_json, report=report, verbose=verbose
-    )
+    printed = partial(run_and_print, as_json=as_json, report=report, verbose=verbose)
+    raise typer.Exit(_judged_run(partial(launch, gdb=target), printed, gate, folder, live=live))
+
+
+def _judged_run(
+    launch: Callable[..., RunOutcome],
+    printed: Callable[..., RunOutcome],
+    gate: GateOptions,
+    folder: Path,
+    *,
+    live: bool,
+) -> int:
+    """Launch the run, print its result and return the command's exit code."""
+    run_once = partial(printed, partial(with_junit, partial(launch, gate=gate), gate), gate=gate)
     outcome = _run_with_page(run_once, folder) if live else run_once(folder)
-    raise typer.Exit(exit_code([outcome], gate))
+    return exit_code([outcome], gate)
+
+
+def _hot_plug_options(*, twin: bool) -> list[str]:
+    if twin:
+        raise typer.BadParameter(
+            "--twin has no board processes to stop and cannot be combined with --hot-plug"
+        )
+    return ["--hot-plug"]
 
 
 def _load(source: str, overrides: list[str], rate_hz: float | None, *, twin: bool) -> Scenario:
