@@ -37,7 +37,7 @@ def test_check_reports_the_fall_and_a_remedy():
 
 
 def test_check_advises_rotors_for_holders_that_have_none(monkeypatch):
-    def needs_rotors(robot):  # Like G1; `biped` itself stands without them.
+    def needs_rotors(robot, _custom):  # Like G1; `biped` itself stands without them.
         return SidewaysStability(robot.boards == load("biped").boards, "")
 
     def apply(overrides):
