@@ -1,7 +1,7 @@
 """The elections of a robot or a leg, as labelled rows for the terminal.
 
 Rounds and latency cover only the elections that agreed, so both state how many those are. The time
-to a leader includes the failed ones. The short form omits it only where it equals the latency.
+to a leader includes the failed ones. The short form omits it if both have the same maximum.
 """
 
 from collections import Counter
@@ -48,7 +48,9 @@ def _short_rows(consensus: dict[str, Any], agreed: Counter[int], *, in_realtime:
         spread = _spread_text(wall["p50"], wall["max"], "{:.2f} ms".format)
         yield "", f"{spread} (wall clock, {_key_coverage_text(consensus, 'wall_latency_ms')})"
     if (times := consensus.get("time_to_leader_ms")) and (
-        times != latency or consensus["time_to_leader_lower_bound_samples"]
+        not latency
+        or times["max"] != latency["max"]
+        or consensus["time_to_leader_lower_bound_samples"]
     ):
         yield "Leader", _short_leader_text(consensus)
 
