@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from functools import partial
+from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -78,22 +79,7 @@ def paper(
             runs, partial(_print_unfinished_paper, runs, gate, as_json=as_json, verbose=verbose)
         )
         raise
-    original, distributed = runs
-    from decmesh.plots import figures
-
-    first, second = original.finished, distributed.finished
-    files = figures.write_experiment_figures(first.trajectory, second.trajectory, folder)
-    summaries = {"original": first.summary, "distributed": second.summary}
-    if as_json:
-        print_losses(first, second)
-        print_json({**summaries, "files": files})
-    else:
-        from decmesh.text.run_output import paper_output
-
-        out.print(paper_output(first, second, verbose=verbose))
-        out.line()
-        out.print(verdict_line(runs, gate, verbose=verbose))
-        print_files(files)
+    _print_paper(runs, folder, gate, as_json=as_json, verbose=verbose)
     raise typer.Exit(exit_code(runs, gate))
 
 
@@ -110,6 +96,27 @@ def _print_notes(source: str, settings: Sequence[str], *, twin: bool) -> None:
     ):
         log(note)
     note_unused_keys(source, distributed, in_process=twin)
+
+
+def _print_paper(
+    runs: Sequence[RunOutcome], folder: Path, gate: GateOptions, *, as_json: bool, verbose: bool
+) -> None:
+    """Write the figures, and print both results with Table II."""
+    from decmesh.plots import figures
+
+    first, second = (outcome.finished for outcome in runs)
+    files = figures.write_experiment_figures(first.trajectory, second.trajectory, folder)
+    summaries = {"original": first.summary, "distributed": second.summary}
+    if as_json:
+        print_losses(first, second)
+        print_json({**summaries, "files": files})
+    else:
+        from decmesh.text.run_output import paper_output
+
+        out.print(paper_output(first, second, verbose=verbose))
+        out.line()
+        out.print(verdict_line(runs, gate, verbose=verbose))
+        print_files(files)
 
 
 def _print_unfinished_paper(
