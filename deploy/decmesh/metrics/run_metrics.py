@@ -325,7 +325,7 @@ class RunMetrics:
         elects = scenario.election.enabled and not scenario.has_two_legs
         return failovers(self.trajectory) if elects else []
 
-    @property
+    @cached_property
     def failover_summary(self) -> FailoverSummary | None:
         """The longest of the `failovers`."""
         return None if self.epochs is None else failover_summary(self.trajectory, self.failovers)
