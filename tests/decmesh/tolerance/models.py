@@ -31,7 +31,7 @@ class ModelPool:
     def run_tasks(self, tasks, on_result, _on_lost):
         for number, trial in tasks:
             on_result(
-                (number, FAILED if any(map(self._model, trial.plan.faults)) else PASSED, None)
+                (number, FAILED if any(map(self._model, trial.plan.faults)) else PASSED, None, None)
             )
         return [], True
 
