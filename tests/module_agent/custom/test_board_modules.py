@@ -173,5 +173,8 @@ def test_processes_and_in_process_runs_agree_across_a_replug(project, monkeypatc
     write(project, {"my_servo.py": servo_text("import tally", "0.01 * tally.count()")})
     replug = {"at_s": 0.02, "do": "unplug", "joint": "hip", "duration_s": 0.02}
     changes = {"controller": "my_servo:Mine", "run.duration_s": 0.1, "event": [replug]}
-    runs = [decmesh.run("paper", set=changes, processes=apart) for apart in (False, False, True)]
+    with pytest.warns(UserWarning, match="tally.calls"):
+        runs = [
+            decmesh.run("paper", set=changes, processes=apart) for apart in (False, False, True)
+        ]
     assert len({run.summary["state_sha256"] for run in runs}) == 1
