@@ -4,6 +4,9 @@ A board runs while its frames report a state in which it drives its joint. It is
 tick without such a frame: after an unplug, a death, a fault, a safe state or, in realtime, an
 expired torque. A board that a cut disables still runs, so a cut is no loss. If no single leader
 follows a loss, the time to the end of the run is a lower bound.
+
+In realtime the boards decide at slightly different times, so the first of several winners is
+briefly alone. A board then counts as the leader only if no other joins it within half an epoch.
 """
 
 from typing import NamedTuple
@@ -12,6 +15,7 @@ import numpy as np
 
 from decmesh.metrics.network.election_latency import ticks_to_ms
 from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.columns import Flags, Integers
 from protocol.robot.states import DRIVING
 
 _IS_DRIVING = np.isin(np.arange(256), DRIVING)
@@ -45,7 +49,7 @@ def failovers(run: Trajectory) -> list[Failover]:
     waiting: list[Failover] = []
     last = np.zeros((1, len(run.joints)), bool)
     for part in run.blocks():
-        running = _IS_DRIVING.take(part.state, mode="clip")
+        running = _running(part)
         leading = np.vstack([last, running & (part.enabled > 0)])
         rows, boards = np.nonzero(leading[:-1] & ~running)
         waiting += (
@@ -53,7 +57,7 @@ def failovers(run: Trajectory) -> list[Failover]:
             for row, board in zip(rows.tolist(), boards.tolist(), strict=True)
         )
         if waiting:
-            led = part.start_tick + np.flatnonzero(leading[1:].sum(axis=1) == 1)
+            led = _ticks_with_one_leader(run, part.start_tick, part.end_tick)
             places = np.searchsorted(led, [loss.tick for loss in waiting])
             ends = led[places[places < len(led)]].tolist()
             ended += (
@@ -62,6 +66,20 @@ def failovers(run: Trajectory) -> list[Failover]:
             waiting = waiting[len(ends) :]
         last = leading[-1:]
     return ended + waiting
+
+
+def _running(run: Trajectory) -> Flags:
+    return _IS_DRIVING.take(run.state, mode="clip")
+
+
+def _ticks_with_one_leader(run: Trajectory, first_tick: int, end_tick: int) -> Integers:
+    wait_ticks = 0 if run.scenario.realtime is None else run.scenario.election.period_ticks // 2
+    part = run.rows(slice(first_tick - run.start_tick, end_tick + wait_ticks - run.start_tick))
+    leaders = (_running(part) & (part.enabled > 0)).sum(axis=1)
+    alone = np.flatnonzero(leaders[: end_tick - first_tick] == 1)
+    several = np.append(np.flatnonzero(leaders > 1), len(leaders) + wait_ticks)
+    ticks: Integers = alone[several[np.searchsorted(several, alone)] - alone > wait_ticks]
+    return first_tick + ticks
 
 
 def failover_summary(

@@ -1,8 +1,10 @@
 """The time to fail over, against the recorded enabling variables."""
 
 import random
+from dataclasses import replace
 from math import inf
 
+import numpy as np
 import pytest
 
 import decmesh
@@ -10,6 +12,7 @@ from decmesh.metrics.measures import lower_bounds
 from decmesh.metrics.network.failover import failovers
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording import trajectory
+from decmesh.scenario.load import load
 from decmesh.studies.study.requirements import row_results
 from decmesh.studies.study.task import StudyTask, run_task
 from protocol.robot.states import State
@@ -123,3 +126,14 @@ def test_a_row_of_an_earlier_release_cannot_be_judged():
     del row["failover_ms"]
     with pytest.raises(KeyError):
         row_results(["failover_ms <= 5"], row)
+
+
+@pytest.mark.parametrize(("second_tick", "leader_tick"), [(104, None), (202, 102)])
+def test_in_realtime_the_first_of_two_winners_is_no_leader(second_tick, leader_tick):
+    run = decmesh.run(paper([], 0.3)).ticks
+    state, enabled = np.full_like(run.state, State.RUNNING), np.zeros_like(run.enabled)
+    enabled[:10, 1], state[10:, 1] = 1, 0
+    enabled[102:, 0] = enabled[second_tick:, 2] = 1
+    scenario = load("paper", ["run.mode=realtime"])
+    (loss,) = failovers(replace(run, scenario=scenario, state=state, enabled=enabled))
+    assert loss == (1, 10, leader_tick)
