@@ -28,8 +28,8 @@ class Leaders:
         """The leg of each leader that was unplugged, by board; the latest comes last."""
         self._faulty: dict[tuple[int, bool], int] = {}
         """The last leader that got a fault, by leg and by whether it was a motor fault."""
-        self.lost: list[str] = []
-        """The reason for each queued command that addressed no board."""
+        self.lost: list[tuple[LeaderCommand, str]] = []
+        """Each queued command that addressed no board, with the reason."""
 
     def board_for(self, action: LeaderCommand, frames: Sequence[TorqueFrame | None]) -> int:
         """Return a command's board, given the last tick's frames. Raises `EventError`."""

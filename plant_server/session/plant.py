@@ -206,7 +206,7 @@ class Plant:
         try:
             board = self.board_for(action)
         except EventError as error:
-            self.leaders.lost.append(str(error))
+            self.leaders.lost.append((action, str(error)))
             return None
         self.leaders.note(action, board)
         return board

@@ -112,6 +112,8 @@ class Robot:
         self._loop = NativeLoop(self._twin)
         self._watch = PlantWatch(self.scenario.joints)
         self._parts: list[Block | TickRecord] = []
+        self._deferred: list[LeaderCommand] = []
+        """The commands from `do` whose leader the plant chooses when they are due."""
         self._scheduled: list[ScenarioEvent] = []
         """The first commands of the events from `do`."""
         self._columns = block_columns(self.scenario, self._plant)
@@ -208,6 +210,9 @@ class Robot:
         Returns:
             True if the run can continue, False if it is over.
 
+        Raises:
+            EventError: An event from `do` found no leader. The ticks have run all the same.
+
         """
         start_s, stop_tick = time.perf_counter(), self.tick + operator.index(ticks)
         with self._custom.running(), gc_disabled():
@@ -215,7 +220,10 @@ class Robot:
                 self._advance(stop_tick - self.tick)
         self._elapsed_s += time.perf_counter() - start_s
         while self._plant.leaders.lost:
-            warn_at_call(f"an event had no effect: {self._plant.leaders.lost.pop(0)}")
+            action, reason = self._plant.leaders.lost.pop(0)
+            # The verdict reports the scenario's own events, but does not know those from `do`.
+            if any(action is deferred for deferred in self._deferred):
+                raise EventError(f"an event had no effect: {reason}")
         return not self.over
 
     def _advance(self, ticks_max: int) -> None:
@@ -357,9 +365,8 @@ class Robot:
         plant = self._plant
         if steps[0][0]:
             for after_ticks, action in steps:  # The scenario's own numbers are positive.
-                plant.command_queue.add(
-                    self.tick + after_ticks, replace(action, number=-action.number)
-                )
+                self._deferred.append(replace(action, number=-action.number))
+                plant.command_queue.add(self.tick + after_ticks, self._deferred[-1])
             return
         starts = [action for _, action in steps if not action.is_end]
         boards = {action.leg: plant.board_for(action) for action in starts}
