@@ -78,7 +78,7 @@ def _speed_text(run: Summary) -> str:
         return f"{speed}, boards in C" if backends else speed
     if len(in_python) == len(backends):
         return f"{speed}, boards in Python"
-    return f"{speed}, {', '.join(in_python)} in Python, other boards in C"
+    return f"{speed}, {', '.join(in_python)} in Python, other built-in boards in C"
 
 
 def _ending_text(run: Summary, tick_s: float) -> str:
