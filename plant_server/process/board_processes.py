@@ -86,6 +86,8 @@ class BoardProcesses:
         self.expected_programs: Collection[str] = ()
         """The joints whose external programs the user must start."""
         self._substituted: list[str] = []
+        self._crashed: dict[int, str] = {}
+        """With `hot_plug`: the cause of each crash that is not yet recorded as a death."""
         self._starts = [0] * len(self.joints)
         """The number of times that a process was requested for each joint."""
         self._offers = ModuleOffers(driver.plant)
@@ -146,6 +148,8 @@ class BoardProcesses:
 
     def admit_connected(self) -> None:
         """Admit connected boards that were requested, or that await no scheduled plug."""
+        if self.plugs.hot_plug:
+            self._record_crashes()
         for board in sorted(self._awaiting_admission) if self._awaiting_admission else ():
             requested = self.plugs.starting(board)
             scheduled = self.driver.plant.command_queue.expects_plug(board)
@@ -156,6 +160,15 @@ class BoardProcesses:
                     self.plugs.started_by_hand.add(board)
                 self.admit(board)
                 self._log_admission(board)
+
+    def _record_crashes(self) -> None:
+        """Turn the unplug of a crashed process into a death. Only the launcher knows the cause."""
+        if not self.from_launcher.empty():
+            self.check_plugs()
+        for board in sorted(self._crashed) if self._crashed else ():
+            if not self.driver.plant.roster.present(board):
+                self.driver.remove(board, "died")
+                self.console.log(f"{self.joints[board]} has crashed: {self._crashed.pop(board)}")
 
     @property
     def _tick_is_taken(self) -> bool:
@@ -213,8 +226,10 @@ class BoardProcesses:
         while not self.from_launcher.empty():
             verb, joint, number, reason = self.from_launcher.get().split(maxsplit=3)
             board = self.joints.index(joint)
-            if verb != "ended" or int(number) != self._starts[board]:
+            if verb not in ("ended", "crashed") or int(number) != self._starts[board]:
                 continue
+            if verb == "crashed" and not self.plugs.starting(board):
+                self._crashed[board] = reason
             if self.plugs.starting(board):
                 self.console.log(self.plugs.fail(board, reason))
             elif self.network.datagram and self._has_launched_board(board):

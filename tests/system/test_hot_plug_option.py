@@ -155,3 +155,32 @@ def test_an_exit_after_an_unplug_is_a_death_only_without_a_successor(make_rig, m
     plant.wait(TIMEOUT_S)
     assert [death["joint"] for death in summary()["deaths"]] == ([] if restarts else ["hip"])
     assert realtime or decmesh("replay", "out").returncode == ExitCode.OK
+
+
+@pytest.mark.parametrize(
+    ("end", "has_crashed"),
+    [("os._exit(3)", True), ("os.abort()", True), ("os.kill(os.getpid(), 9)", False)],
+)
+def test_a_crash_of_a_launched_board_is_no_unplug(tmp_path, end, has_crashed):
+    (tmp_path / "ending.py").write_text(
+        "import os\n"
+        "class Servo:\n"
+        "    def __init__(self, config): ...\n"
+        "    def torque_nm(self, seen):\n"
+        f"        return {end} if seen.tick == 5 else 0.0\n"
+    )
+    settings = (
+        "--set",
+        BRAKED,
+        "--set",
+        "controller.hip=ending:Servo",
+        "--set",
+        "run.duration_s=0.3",
+    )
+    command = "run", "paper", "--hot-plug", "--pace=0.1", "--out=out", *settings
+    done = decmesh(*command, cwd=tmp_path)
+    deaths = json.loads((tmp_path / "out/summary.json").read_text())["deaths"]
+    assert [death["joint"] for death in deaths] == ["hip"] * has_crashed
+    assert done.returncode == (ExitCode.PEER_LOST if has_crashed else ExitCode.OK)
+    assert "add --hot-plug" not in " ".join(done.stdout.split())
+    assert json.loads(decmesh("replay", "out", "--json", cwd=tmp_path).stdout)["identical"]

@@ -131,7 +131,7 @@ def plant(
     is_test, settings = bool(strict or require or junit), settings or []
     loaded = load_with_shortcuts(_load, source, shortcuts, settings, is_test=is_test)
     resolved = required(loaded, require, recorded=True)
-    gate = GateOptions(strict, allow or (), junit)
+    gate = GateOptions(strict, allow or (), junit, hot_plug)
     _print_notes(source, settings, pace)
     options = program_options(pace=pace, patience=patience, plug_within=plug_within, hold=hold)
     options += program_options(zenoh_config=zenoh_config, realtime_priority=realtime_priority)

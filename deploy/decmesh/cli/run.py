@@ -184,7 +184,7 @@ def run(
     is_test = bool(strict or require or junit)
     loaded = load_with_shortcuts(load, source, shortcuts, overrides, is_test=is_test)
     resolved = required(loaded, require, recorded=True, twin=twin)
-    gate = GateOptions(strict, allow or (), junit)
+    gate = GateOptions(strict, allow or (), junit, hot_plug)
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
     clients = bool(zenoh_config or live)
     _check_launch(twin=twin, by_hand=by_hand, namespaces=namespaces, clients=clients)

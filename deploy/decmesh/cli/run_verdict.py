@@ -48,7 +48,9 @@ def verdict_line(
     if stopped and not judgement.reasons:
         judgement = judge(STOPPED, ())
     needs_hint = judgement.reasons and not stopped and exit_code(runs, options) == ExitCode.OK
-    hint = _gate_hint(judgement, options) if needs_hint else _hot_plug_hint(runs, judgement)
+    hint = _gate_hint(judgement, options) if needs_hint else ""
+    if not (needs_hint or options.hot_plug):
+        hint = _hot_plug_hint(runs, judgement)
     summaries = [run.finished.summary for run in runs]
     return verdict_output(summaries, judgement.reasons, hint, verbose=verbose)
 

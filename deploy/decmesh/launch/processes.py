@@ -14,9 +14,11 @@ Lines from the plant, on its standard output:
 Lines to the plant, on its standard input:
 
     ended JOINT N WHY   the N-th process of a joint has exited, or could not be started
+    crashed JOINT N WHY the same with `--hot-plug`, if no user can have meant to stop it that way
 """
 
 import os
+import signal
 import subprocess
 import time
 from collections.abc import Callable, Sequence
@@ -34,6 +36,7 @@ from protocol.process import priority
 from protocol.process.credentials import certificate_problem
 from protocol.process.exit_codes import ExitCode
 from protocol.process.os_errors import DESCRIPTORS_MIN, allow_descriptors
+from protocol.process.stop_signals import STOP_SIGNALS
 from protocol.process.streams import child_environment
 from protocol.robot.scenario import Scenario, canonical
 from protocol.wire.wiring import RUNTIME_THREADS, rig_of
@@ -46,6 +49,9 @@ BOARD_CHECK_INTERVAL_S = 0.05
 """Interval between checks for exited boards."""
 NAMED_MAX = 13
 """The number of processes that are named at the start: enough for a plant and two legs."""
+_STOPPING = (*STOP_SIGNALS, signal.SIGKILL)
+STOP_CODES = {ExitCode.OK, *(-each for each in _STOPPING), *(128 + each for each in _STOPPING)}
+"""The exit codes of a process that was stopped on purpose, directly or below a shell."""
 SPOOL = "run.spool"
 SCENARIO = "scenario.json"
 PLANT, TWIN = "plant", "twin"
@@ -164,7 +170,8 @@ class Processes:
             self._reported.add(joint)
             if not self._under_way:
                 self._handle_early_exit(joint, code)
-            self._report_end(joint, f"its process ended with code {code}")
+            has_crashed = "--hot-plug" in self.plant_options and code not in STOP_CODES
+            self._report_end(joint, f"its process ended with code {code}", crashed=has_crashed)
 
     def _handle_early_exit(self, joint: str, code: int) -> None:
         """Handle a board's exit before any progress: fail unless the run begins or ends in time."""
@@ -183,10 +190,11 @@ class Processes:
             if problem is not None:
                 raise RunFailedError(ExitCode.BAD_INPUT, problem)
 
-    def _report_end(self, joint: str, reason: str) -> None:
+    def _report_end(self, joint: str, reason: str, *, crashed: bool = False) -> None:
         last_error = self._last_errors.get(joint)
         line = reason if last_error is None else f"{reason}: {last_error}"
-        self.children.send(PLANT, f"ended {joint} {self._numbers[joint]} {line}")
+        verb = "crashed" if crashed else "ended"
+        self.children.send(PLANT, f"{verb} {joint} {self._numbers[joint]} {line}")
 
     def _command(self, joint: str) -> list[str]:
         """Return the command that starts the board of a joint. Raises `RunFailedError`."""

@@ -44,6 +44,7 @@ class GateOptions(NamedTuple):
     strict: bool = False
     allow: Sequence[str] = ()
     junit: Path | None = None
+    hot_plug: bool = False
 
 
 def strict_code(code: int, *, strict: bool, warned: bool, violated: bool = False) -> int:
