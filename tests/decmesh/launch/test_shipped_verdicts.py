@@ -1,7 +1,7 @@
 """The verdict of each built-in scenario, run in full and followed up as a test would be.
 
 Failed elections are allowed, because many scenarios inject link faults. Emulated chips are too slow
-for that, so their scenarios run only their start, without faults or a follow-up.
+for a follow-up, and their scenarios need none.
 """
 
 import json
@@ -9,6 +9,7 @@ import re
 
 import pytest
 
+from decmesh.scenario.reading import EMULATED
 from decmesh.scenario.summaries import SUMMARIES
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
@@ -27,12 +28,14 @@ FAILURES = {
     "tilt-and-push": "sole-exceeded",
 }
 """The kind of the main reason of each scenario that fails. All others pass."""
-SHORTENED = dict.fromkeys(("cortex-m", "testbed"), ("--set=event=[]", "--duration=0.2"))
+ALLOWED = {"testbed": ("--allow", "early-frames")}
+"""Its faults take the chips just beyond `bus.ready_ms`, depending on the compiler."""
 
 
 def verdict(name, folder, *options):
-    gate = () if name in SHORTENED else ("--strict", "--allow", "failed-elections")
-    done = decmesh("run", name, "--twin", "--json", "--out", folder, *gate, *options)
+    gate = () if name in EMULATED else ("--strict", "--allow", "failed-elections")
+    command = "run", name, "--twin", "--json", "--out", folder, *gate, *options
+    done = decmesh(*command, timeout_s=1800)
     summary = json.loads(done.stdout)
     assert (done.returncode == ExitCode.OK) == (summary["status"] == "pass")
     return summary["status"], next((reason["kind"] for reason in summary["reasons"]), None)
@@ -41,7 +44,7 @@ def verdict(name, folder, *options):
 @pytest.mark.parametrize("name", shipped())
 def test_built_in_scenario_has_its_verdict(name, tmp_path):
     expected = ("fail", FAILURES[name]) if name in FAILURES else ("pass", None)
-    assert verdict(name, tmp_path, *SHORTENED.get(name, ())) == expected
+    assert verdict(name, tmp_path, *ALLOWED.get(name, ())) == expected
 
 
 def test_the_setting_in_the_summary_of_backpack_cures_it(tmp_path):
