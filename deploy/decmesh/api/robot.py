@@ -24,7 +24,8 @@ from decmesh.recording.trajectory import block_columns, block_trajectory
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.load import event_context_of
 from decmesh.scenario.messages.validation_errors import error_lines
-from decmesh.scenario.schema.event_tables import AnyEvent, EventContext, commands, rounded_delays
+from decmesh.scenario.schema.event_commands import EventContext, commands, rounded_delays
+from decmesh.scenario.schema.event_tables import AnyEvent
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.tabular.columns import Floats
 from module_agent.assembly import build_board

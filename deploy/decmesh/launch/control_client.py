@@ -18,7 +18,7 @@ import zenoh
 
 from decmesh.failure import FailedError
 from decmesh.launch import rigs
-from decmesh.scenario.schema.event_tables import directed_pairs
+from decmesh.scenario.schema.event_commands import directed_pairs
 from decmesh.scenario.ticks import ResolutionError
 from protocol.process.addresses import Reach, is_loopback, name_problem, reach
 from protocol.process.credentials import no_response_message, with_client_credentials

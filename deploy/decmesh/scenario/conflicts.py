@@ -22,13 +22,8 @@ from decmesh.scenario.schema.board_tables import (
     realtime_clock_conflicts,
     sensor_names,
 )
-from decmesh.scenario.schema.event_tables import (
-    AnyEvent,
-    EventContext,
-    InitialLinkFaultTable,
-    commands,
-    initial_link_change,
-)
+from decmesh.scenario.schema.event_commands import EventContext, commands, initial_link_change
+from decmesh.scenario.schema.event_tables import AnyEvent, InitialLinkFaultTable
 from decmesh.scenario.schema.failsafe_table import FailsafeTable
 from decmesh.scenario.schema.mcu_table import mcu_conflicts
 from decmesh.scenario.schema.network_table import NetworkTable

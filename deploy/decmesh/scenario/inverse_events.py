@@ -1,4 +1,4 @@
-"""The inverse of `event_tables`: `[[event]]` tables that resolve to given commands.
+"""The inverse of `event_commands`: `[[event]]` tables that resolve to given commands.
 
 Each table is resolved again and compared. If the usual form of an event does not give exactly the
 command, the command is written as recorded, with `do = "command"`.
@@ -15,7 +15,8 @@ from pydantic import TypeAdapter
 from decmesh.scenario.inverse_tables import fault_keys, link_keys, module_table
 from decmesh.scenario.load import event_context_of
 from decmesh.scenario.pushes import force_and_direction
-from decmesh.scenario.schema.event_tables import AnyEvent, EventContext, commands, directed_pairs
+from decmesh.scenario.schema.event_commands import EventContext, commands, directed_pairs
+from decmesh.scenario.schema.event_tables import AnyEvent
 from decmesh.scenario.schema.fault_amount import amount_of
 from decmesh.scenario.schema.units import Table, duration, in_degrees, in_ms
 from plant_server.session.link_actions import initial_link_changes

@@ -6,15 +6,14 @@ from operator import itemgetter
 from pathlib import Path
 from typing import NamedTuple
 
-from decmesh.scenario.schema.event_tables import (
-    AnyEvent,
+from decmesh.scenario.schema.event_commands import (
     EventContext,
-    InitialLinkFaultTable,
     commands,
     directed_pairs,
     initial_link_change,
     rounded_delays,
 )
+from decmesh.scenario.schema.event_tables import AnyEvent, InitialLinkFaultTable
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.traces.files import read_trace
 from decmesh.scenario.traces.steps import trace_steps

@@ -39,7 +39,7 @@ from decmesh.scenario.schema.board_tables import (
     with_rotor,
 )
 from decmesh.scenario.schema.bus_table import resolve_bus
-from decmesh.scenario.schema.event_tables import EventContext
+from decmesh.scenario.schema.event_commands import EventContext
 from decmesh.scenario.schema.failsafe_table import check_failsafe
 from decmesh.scenario.schema.mcu_table import mcu_spec
 from decmesh.scenario.schema.realtime_tables import resolve_realtime

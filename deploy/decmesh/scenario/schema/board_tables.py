@@ -14,7 +14,7 @@ from typing import Annotated, Literal
 from msgspec.structs import replace
 from pydantic import BaseModel, ConfigDict, Field
 
-from decmesh.scenario.schema.event_tables import EventContext
+from decmesh.scenario.schema.event_commands import EventContext
 from decmesh.scenario.schema.strict_table import StrictTable
 from decmesh.scenario.schema.units import spec_of
 from decmesh.scenario.ticks import whole_ticks

@@ -26,10 +26,7 @@ from decmesh.scenario.schema.board_tables import BoardHardware
 from decmesh.scenario.schema.body_tables import BodyTable
 from decmesh.scenario.schema.build_keys import Defines, IncludeDirs, SourcePaths
 from decmesh.scenario.schema.bus_table import BusTable
-from decmesh.scenario.schema.event_tables import (
-    AnyEvent,
-    InitialLinkFaultTable,
-)
+from decmesh.scenario.schema.event_tables import AnyEvent, InitialLinkFaultTable
 from decmesh.scenario.schema.failsafe_table import FailsafeTable
 from decmesh.scenario.schema.mcu_table import McuTable
 from decmesh.scenario.schema.network_table import NetworkTable
