@@ -13,6 +13,7 @@ from plant_server.bus.links import BusLayout, bus_layout, largest_frame_sizes
 from plant_server.bus.response_times import Stream, completion_ns, response_times_ns
 from plant_server.bus.robot_bus import BusStatus, RobotBus, starves
 from plant_server.bus.scheduler import Link, background_frames
+from protocol.arithmetic.functions import ordered_sum
 from protocol.robot.bus import AGE_TICKS_MAX, BusSettings
 from protocol.robot.events import DELAY_TICKS_MAX, LinkParameters
 from protocol.robot.scenario import Scenario
@@ -205,7 +206,7 @@ def frame_load(scenario: Scenario, bus: BusSettings) -> float:
     """Return the load of the busiest line without background traffic."""
     period_ns = bus.every_ticks * round(scenario.run.tick_s * NS_PER_S)
     shares = [frame_time_ns(bus, size) / period_ns for size in frame_sizes(scenario).values()]
-    return sum(shares) if bus.shared else max(shares, default=0.0)
+    return ordered_sum(shares) if bus.shared else max(shares, default=0.0)
 
 
 def frame_sizes(scenario: Scenario) -> dict[Link, int]:
