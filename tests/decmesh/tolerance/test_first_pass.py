@@ -41,7 +41,7 @@ class Robot:
                 return [], False
             self.runs += 1
             falls = any(map(self.falls, trial.plan.faults))
-            on_result((number, FAILED if falls else STANDS, None))
+            on_result((number, FAILED if falls else STANDS, None, None))
         return [], True
 
 
