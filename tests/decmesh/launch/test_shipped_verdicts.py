@@ -1,7 +1,6 @@
 """The verdict of each built-in scenario, run in full and followed up as a test would be.
 
-Failed elections are allowed, because many scenarios inject link faults. Emulated chips are too slow
-for a follow-up, and their scenarios need none.
+Failed elections are allowed, because many scenarios inject link faults.
 """
 
 import json
@@ -9,7 +8,6 @@ import re
 
 import pytest
 
-from decmesh.scenario.reading import EMULATED
 from decmesh.scenario.summaries import SUMMARIES
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
@@ -33,7 +31,7 @@ ALLOWED = {"testbed": ("--allow", "early-frames")}
 
 
 def verdict(name, folder, *options):
-    gate = () if name in EMULATED else ("--strict", "--allow", "failed-elections")
+    gate = "--strict", "--allow", "failed-elections"
     command = "run", name, "--twin", "--json", "--out", folder, *gate, *options
     done = decmesh(*command, timeout_s=1800)
     summary = json.loads(done.stdout)
