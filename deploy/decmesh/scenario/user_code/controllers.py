@@ -163,8 +163,7 @@ def resolve_compiled_paths(tree: dict[str, Any], folder: Path) -> None:
         is_valid = _FUNCTION.fullmatch(absolute := f"{file}:{function}")
         return absolute if is_valid and os.path.isfile(file) and not is_module else reference  # noqa: PTH113 - never raises
 
-    sides = _table(_table(tree, "body"), "board").values()
-    for table in (tree, *(board for _, board in _boards(tree)), *sides):
+    for table in (tree, *board_tables(tree), *side_tables(tree).values()):
         if isinstance(table, dict) and "controller" in table:
             value = table["controller"]
             by_joint = isinstance(value, dict)
@@ -295,6 +294,16 @@ def _boards(tree: dict[str, Any]) -> list[tuple[int, dict[str, Any]]]:
     boards = tree.get("board")
     listed = enumerate(boards if isinstance(boards, list) else [])
     return [(i, board) for i, board in listed if isinstance(board, dict)]
+
+
+def board_tables(tree: dict[str, Any]) -> list[dict[str, Any]]:
+    """Return the entries of `[[board]]` that are tables."""
+    return [board for _, board in _boards(tree)]
+
+
+def side_tables(tree: dict[str, Any]) -> dict[str, Any]:
+    """Return the entries of `[body.board]`, which change the boards of one side."""
+    return _table(_table(tree, "body"), "board")
 
 
 def _unknown_joints(tree: dict[str, Any]) -> Iterator[str]:

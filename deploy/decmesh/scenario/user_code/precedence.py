@@ -15,7 +15,12 @@ from decmesh.scenario.board_changes import leaves
 from decmesh.scenario.reading import extended, read_layers
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.two_legs.choice import choose_legs
-from decmesh.scenario.user_code.controllers import find_module, reference_for
+from decmesh.scenario.user_code.controllers import (
+    board_tables,
+    find_module,
+    reference_for,
+    side_tables,
+)
 from protocol.process.streams import one_line
 from protocol.robot.biped import PITCH_JOINTS, SIDES
 from protocol.robot.scenario import ScenarioError
@@ -57,9 +62,9 @@ def precedence_notes(layers: Layers, tree: Tree) -> Iterator[str]:
 
 def _stated(tree: Tree) -> set[object]:
     """Return the references and class objects in all keys `controller`."""
-    common, own = tree.get("controller"), _boards(tree)
+    common, own = tree.get("controller"), board_tables(tree)
     if _has_two_legs(tree):
-        own += _side_tables(tree).values()
+        own += side_tables(tree).values()
     values = [*common.values()] if isinstance(common, Mapping) else [common]
     values += (board.get("controller") for board in own if isinstance(board, Mapping))
     return {value for value in values if isinstance(value, str | type)}
@@ -68,7 +73,9 @@ def _stated(tree: Tree) -> set[object]:
 def _used(tree: Tree) -> set[object]:
     split, _ = choose_legs(tree)
     common = split.get("controller")
-    named = (reference_for(b.get("joint", ""), b.get("controller"), common) for b in _boards(split))
+    named = (
+        reference_for(b.get("joint", ""), b.get("controller"), common) for b in board_tables(split)
+    )
     return {value for value in named if isinstance(value, str | type)}
 
 
@@ -95,7 +102,7 @@ def _shadowed_modules(layers: Layers, references: set[object]) -> Iterator[str]:
 
 
 def _contains(tables: Tree, reference: str) -> bool:
-    own = (*_boards(tables), tables)
+    own = (*board_tables(tables), tables)
     return any(value == reference for table in own for _, value in leaves(table))
 
 
@@ -103,7 +110,9 @@ def _changed_in_vain(old: Tree, new: Tree) -> Iterator[tuple[str, str, str]]:
     """Yield the joint, side and key of each value for both legs that one leg does not get."""
     if not _has_two_legs(new):
         return
-    for before, after, role in zip(_boards(old), _boards(new), PITCH_JOINTS, strict=False):
+    for before, after, role in zip(
+        board_tables(old), board_tables(new), PITCH_JOINTS, strict=False
+    ):
         earlier = list(leaves(before))
         for keys, value in leaves(after):
             for side in (f"{side}_{role}" for side in SIDES):
@@ -113,20 +122,10 @@ def _changed_in_vain(old: Tree, new: Tree) -> Iterator[tuple[str, str, str]]:
 
 
 def _side_value(tree: Tree, side: str, keys: list[str]) -> object:
-    table = _side_tables(tree).get(side)
+    table = side_tables(tree).get(side)
     found = leaves(table) if isinstance(table, dict) else ()
     return next((value for path, value in found if path == keys), None)
 
 
 def _has_two_legs(tree: Tree) -> bool:
     return isinstance(body := tree.get("body"), Mapping) and body.get("legs") == len(SIDES)
-
-
-def _side_tables(tree: Tree) -> Mapping[str, Any]:
-    tables = body.get("board") if isinstance(body := tree.get("body"), Mapping) else None
-    return tables if isinstance(tables, Mapping) else {}
-
-
-def _boards(tree: Tree) -> list[Tree]:
-    boards = tree.get("board")
-    return [each for each in boards if isinstance(each, dict)] if isinstance(boards, list) else []
