@@ -42,6 +42,7 @@ LAYERS = (
     ("acceptance",),
     ("tolerance",),
     ("report", "studies", "tuning", "bodies"),
+    ("evaluation",),
     ("text", "plots"),
     ("metrics",),
     ("stability",),

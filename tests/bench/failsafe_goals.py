@@ -14,7 +14,7 @@ from functools import partial
 from itertools import count
 from multiprocessing import Pool
 
-from decmesh.tolerance.faults import Fault
+from decmesh.tolerance.plans.faults import Fault
 from tests.module_agent.firmware.failsafe.plans import (
     EXCUSED,
     GOALS,

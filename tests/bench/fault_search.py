@@ -9,13 +9,13 @@ from functools import cache
 from statistics import mean
 
 from decmesh.scenario.reading import read_scenario
-from decmesh.tolerance.budget import Budget
-from decmesh.tolerance.combinations import CombinationSearch
-from decmesh.tolerance.faults import Plan, outage_targets, push_target
-from decmesh.tolerance.plan_space import PlanSpace, Push
-from decmesh.tolerance.start_times import StartTimes
-from decmesh.tolerance.subject import Subject
-from decmesh.tolerance.trial import Trial, TrialResult, run_trial
+from decmesh.tolerance.plans.faults import Plan, outage_targets, push_target
+from decmesh.tolerance.plans.plan_space import PlanSpace, Push
+from decmesh.tolerance.plans.start_times import StartTimes
+from decmesh.tolerance.plans.subject import Subject
+from decmesh.tolerance.searches.combinations import CombinationSearch
+from decmesh.tolerance.trials.budget import Budget
+from decmesh.tolerance.trials.trial import Trial, TrialResult, run_trial
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 
 SEEDS, RUNS_MAX = 20, 300

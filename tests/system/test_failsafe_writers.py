@@ -8,8 +8,8 @@ import decmesh
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of
-from decmesh.tolerance.faults import Plan
-from decmesh.tolerance.subject import Subject
+from decmesh.tolerance.plans.faults import Plan
+from decmesh.tolerance.plans.subject import Subject
 from protocol.process.exit_codes import ExitCode
 from tests import commands
 from tests.failsafe_faults import CUT, MODE

@@ -8,10 +8,10 @@ from decmesh.acceptance.runs import OwnResult
 from decmesh.acceptance.specification import Specification
 from decmesh.metrics.judging.judgement import Status, status_for
 from decmesh.stability.rounds import election_remedy
-from decmesh.tolerance.claim_text import claim_result, election_text
-from decmesh.tolerance.faults import seconds
-from decmesh.tolerance.result_text import duration, failure_kinds
-from decmesh.tolerance.results import ClaimResult, Finding
+from decmesh.tolerance.plans.faults import seconds
+from decmesh.tolerance.searches.results import ClaimResult, Finding
+from decmesh.tolerance.views.claim_text import claim_result, election_text
+from decmesh.tolerance.views.result_text import duration, failure_kinds
 from protocol.counts import counted
 
 CLAIM_STATUS = {"holds": Status.PASS, "fails": Status.FAIL, "unconfirmed": Status.INCONCLUSIVE}

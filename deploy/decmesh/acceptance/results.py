@@ -9,7 +9,7 @@ from typing import Any, Literal, NamedTuple
 from decmesh.metrics.judging.judgement import Status, worst
 from decmesh.tabular.json_types import to_json_types
 from decmesh.tabular.junit import JunitCase
-from decmesh.tolerance.results import ClaimResult
+from decmesh.tolerance.searches.results import ClaimResult
 
 COUNTED = {Status.FAIL: "failed", Status.INCONCLUSIVE: "inconclusive", Status.PASS: "passed"}
 

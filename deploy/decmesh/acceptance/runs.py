@@ -13,7 +13,7 @@ from decmesh.metrics.judging.judgement import Reason, Status
 from decmesh.recording.trajectory import simulated
 from decmesh.sweep.journal import Entry
 from decmesh.sweep.runner import Experiment, journal_key
-from decmesh.tolerance.trial import ERROR, RULES, TRIALS, Problem, Trial, TrialResult
+from decmesh.tolerance.trials.trial import ERROR, RULES, TRIALS, Problem, Trial, TrialResult
 from protocol.process.streams import one_line
 from protocol.robot.scenario import Scenario
 from protocol.version import RELEASE

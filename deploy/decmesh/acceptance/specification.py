@@ -12,8 +12,8 @@ from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.settings import hint
 from decmesh.scenario.specification import allowed_in, claims_in, without_claims
-from decmesh.tolerance.claims import Claim, ClaimError, parse_claim
-from decmesh.tolerance.options import StressOptions
+from decmesh.tolerance.plans.claims import Claim, ClaimError, parse_claim
+from decmesh.tolerance.plans.options import StressOptions
 from decmesh.tolerance.stress_test import StressTest
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import Scenario, ScenarioError, lockstep_overrides

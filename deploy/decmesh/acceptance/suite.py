@@ -17,10 +17,10 @@ from decmesh.metrics.judging.judgement import Status
 from decmesh.progress import progress
 from decmesh.scenario.writing import scenario_text
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance.claim_text import claims_meaning
 from decmesh.tolerance.finding_folder import FindingFolder
-from decmesh.tolerance.results import ClaimResult, StressResult
+from decmesh.tolerance.searches.results import ClaimResult, StressResult
 from decmesh.tolerance.stress_test import StressTest
+from decmesh.tolerance.views.claim_text import claims_meaning
 from protocol.process.stop_signals import StoppedError
 
 JSON = "test.json"

@@ -11,7 +11,7 @@ from decmesh.api.study import study
 from decmesh.api.table import Table
 from decmesh.api.test import test
 from decmesh.failure import FailedError
-from decmesh.tolerance.results import StressResult
+from decmesh.tolerance.searches.results import StressResult
 from protocol.robot.events import EventError
 from protocol.robot.scenario import ScenarioError
 

@@ -14,12 +14,12 @@ from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.settings import hint
 from decmesh.scenario.specification import specification_notes
-from decmesh.tolerance.claims import Claim, parse_claim
-from decmesh.tolerance.options import StressOptions, deadline_after
 from decmesh.tolerance.output import folder_name, require_tables, run_with_progress, write_results
-from decmesh.tolerance.results import StressResult
+from decmesh.tolerance.plans.claims import Claim, parse_claim
+from decmesh.tolerance.plans.options import StressOptions, deadline_after
+from decmesh.tolerance.searches.results import StressResult
 from decmesh.tolerance.stress_test import StressTest
-from decmesh.tolerance.trial import TRIALS
+from decmesh.tolerance.trials.trial import TRIALS
 from protocol.process.exit_codes import ExitCode
 
 

@@ -15,7 +15,7 @@ from decmesh.api.sweeps import listed, open_sweep, reject
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
 from decmesh.scenario.reading import WrittenScenario
-from decmesh.tolerance.options import deadline_after
+from decmesh.tolerance.plans.options import deadline_after
 
 Source = str | PathLike[str] | EditableScenario
 

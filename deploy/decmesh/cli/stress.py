@@ -33,7 +33,7 @@ from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
     from decmesh.scenario.reading import WrittenScenario
-    from decmesh.tolerance.results import StressResult
+    from decmesh.tolerance.searches.results import StressResult
     from decmesh.tolerance.stress_test import StressTest
 
 COMBINATIONS = "Combinations, in place of the table and the loss curve"
@@ -173,8 +173,8 @@ def stress(
 
     Example: decmesh stress paper --set run.engine=mujoco
     """
-    from decmesh.tolerance.claims import parse_claim
-    from decmesh.tolerance.options import StressOptions, deadline_after
+    from decmesh.tolerance.plans.claims import parse_claim
+    from decmesh.tolerance.plans.options import StressOptions, deadline_after
     from decmesh.tolerance.stress_test import StressTest
 
     _check_strict(only, strict=strict)
@@ -206,7 +206,7 @@ def _end_unfinished(test: "StressTest", result: "StressResult", *, strict: bool)
 
 
 def _end(result: "StressResult", *, strict: bool, as_json: bool) -> NoReturn:
-    from decmesh.tolerance.result_text import NOTHING_TESTED, left_out
+    from decmesh.tolerance.views.result_text import NOTHING_TESTED, left_out
 
     if strict and result.other_findings:
         (log if as_json else out.print_line)(left_out(result))
@@ -221,9 +221,9 @@ def _write_and_print(
     result: "StressResult", junit: Path | None, *, strict: bool, as_json: bool
 ) -> None:
     from decmesh.tabular.junit import JunitCase
-    from decmesh.tolerance.junit import junit_cases
     from decmesh.tolerance.output import write_results
-    from decmesh.tolerance.result_text import UNFINISHED
+    from decmesh.tolerance.views.junit import junit_cases
+    from decmesh.tolerance.views.result_text import UNFINISHED
 
     files: list[Path] = []
     try:
@@ -300,8 +300,8 @@ def _run(
 ) -> "StressResult":
     """Run or resume the test."""
     from decmesh.tolerance.output import folder_name, run_with_progress
-    from decmesh.tolerance.result_text import found_line
-    from decmesh.tolerance.trial import TRIALS
+    from decmesh.tolerance.trials.trial import TRIALS
+    from decmesh.tolerance.views.result_text import found_line
 
     with (
         open_sweep(
@@ -315,11 +315,11 @@ def _run(
 
 
 def _import_page() -> None:
-    import decmesh.tolerance.page  # noqa: F401 - Matplotlib takes a second
+    import decmesh.tolerance.views.page  # noqa: F401 - Matplotlib takes a second
 
 
 def _print(result: "StressResult", files: list[Path], *, as_json: bool) -> None:
-    from decmesh.tolerance.text import stress_output
+    from decmesh.tolerance.views.text import stress_output
 
     if as_json:
         for message in result.baseline.messages if result.baseline else ():

@@ -63,7 +63,7 @@ def test(
     """
     from decmesh.acceptance.runs import TEST_RUNS
     from decmesh.acceptance.suite import Suite, folder_name
-    from decmesh.tolerance.options import deadline_after
+    from decmesh.tolerance.plans.options import deadline_after
 
     deadline, overrides = deadline_after(time), [*(settings or []), *seed_settings(seed)]
     note_overridden(overrides)

@@ -2,11 +2,11 @@
 
 from collections.abc import Callable
 
-from decmesh.tolerance.budget import Budget
-from decmesh.tolerance.claim_search import ClaimTest
 from decmesh.tolerance.execution import Execution
-from decmesh.tolerance.faults import seconds
-from decmesh.tolerance.results import ClaimResult
+from decmesh.tolerance.plans.faults import seconds
+from decmesh.tolerance.searches.claim_search import ClaimTest
+from decmesh.tolerance.searches.results import ClaimResult
+from decmesh.tolerance.trials.budget import Budget
 
 
 class ClaimVerdicts:

@@ -4,15 +4,15 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance.fault_tables import describe_plan
-from decmesh.tolerance.faults import Plan
 from decmesh.tolerance.finding_files import Findings
 from decmesh.tolerance.finding_folder import FindingFolder
-from decmesh.tolerance.options import BASELINE_RUNS
-from decmesh.tolerance.results import Failure
-from decmesh.tolerance.runner import PlanRunner
-from decmesh.tolerance.subject import Subject
-from decmesh.tolerance.trial import REQUIREMENT, Trial, TrialResult
+from decmesh.tolerance.plans.fault_tables import describe_plan
+from decmesh.tolerance.plans.faults import Plan
+from decmesh.tolerance.plans.options import BASELINE_RUNS
+from decmesh.tolerance.plans.subject import Subject
+from decmesh.tolerance.searches.results import Failure
+from decmesh.tolerance.trials.runner import PlanRunner
+from decmesh.tolerance.trials.trial import REQUIREMENT, Trial, TrialResult
 from protocol.process.stop_signals import StoppedError
 
 

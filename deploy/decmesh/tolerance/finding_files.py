@@ -3,16 +3,16 @@
 from collections.abc import Callable
 
 from decmesh.studies.fall_rate import clopper_pearson
-from decmesh.tolerance.budget import Budget
-from decmesh.tolerance.claim_search import ClaimTest
-from decmesh.tolerance.combinations import CombinationSearch
-from decmesh.tolerance.fault_tables import describe_plan
-from decmesh.tolerance.faults import BURST_S, Fault, Plan, seconds
 from decmesh.tolerance.finding_folder import FindingFolder
-from decmesh.tolerance.loss import RUNS_TO_CONFIRM, LossSearch, rate_of
-from decmesh.tolerance.options import StressOptions
-from decmesh.tolerance.outages import OutageSearch
-from decmesh.tolerance.results import (
+from decmesh.tolerance.plans.fault_tables import describe_plan
+from decmesh.tolerance.plans.faults import BURST_S, Fault, Plan, seconds
+from decmesh.tolerance.plans.options import StressOptions
+from decmesh.tolerance.plans.subject import Subject
+from decmesh.tolerance.searches.claim_search import ClaimTest
+from decmesh.tolerance.searches.combinations import CombinationSearch
+from decmesh.tolerance.searches.loss import RUNS_TO_CONFIRM, LossSearch, rate_of
+from decmesh.tolerance.searches.outages import OutageSearch
+from decmesh.tolerance.searches.results import (
     ClaimResult,
     Finding,
     LossResult,
@@ -20,8 +20,8 @@ from decmesh.tolerance.results import (
     SearchResult,
     ToleranceRow,
 )
-from decmesh.tolerance.subject import Subject
-from decmesh.tolerance.trial import REQUIREMENT, TrialResult
+from decmesh.tolerance.trials.budget import Budget
+from decmesh.tolerance.trials.trial import REQUIREMENT, TrialResult
 
 
 class Findings:

@@ -8,9 +8,9 @@ from decmesh.atomic_file import atomic_text
 from decmesh.failure import writing
 from decmesh.progress import progress
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance.results import ClaimResult, Failure, StressResult
+from decmesh.tolerance.searches.results import ClaimResult, Failure, StressResult
 from decmesh.tolerance.stress_test import StressTest
-from decmesh.tolerance.trial import Trial, TrialResult
+from decmesh.tolerance.trials.trial import Trial, TrialResult
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import ScenarioError
 
@@ -53,7 +53,7 @@ def run_with_progress(
 
 def write_results(result: StressResult) -> list[Path]:
     """Write the JSON file and the page, and return their paths. Raises OSError."""
-    from decmesh.tolerance.page import stress_page  # noqa: PLC0415 - imports Matplotlib
+    from decmesh.tolerance.views.page import stress_page  # noqa: PLC0415 - imports Matplotlib
 
     with atomic_text(result.folder / JSON) as file:
         file.write(json.dumps(result.as_json(), indent=2) + "\n")

@@ -11,14 +11,11 @@ from decmesh.scenario.messages.link_notes import SHORTER_BURSTS
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.ticks import rounding_notes
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance.budget import Budget, drive
-from decmesh.tolerance.claim_search import ClaimTest, refute_claims, runs_to_confirm, search_claims
-from decmesh.tolerance.claim_spaces import claim_space
 from decmesh.tolerance.claim_verdicts import ClaimVerdicts
-from decmesh.tolerance.combinations import CombinationSearch
 from decmesh.tolerance.execution import Execution
-from decmesh.tolerance.fault_tables import shortens_bursts
-from decmesh.tolerance.faults import (
+from decmesh.tolerance.finding_folder import FindingFolder
+from decmesh.tolerance.plans.fault_tables import shortens_bursts
+from decmesh.tolerance.plans.faults import (
     BASIC_KINDS,
     Plan,
     further_targets,
@@ -28,23 +25,37 @@ from decmesh.tolerance.faults import (
     push_ticks,
     seconds,
 )
-from decmesh.tolerance.finding_folder import FindingFolder
-from decmesh.tolerance.limit_search import LimitSearch
-from decmesh.tolerance.loss import RATES
-from decmesh.tolerance.options import (
+from decmesh.tolerance.plans.options import (
     BASELINE_RUNS,
     EARLY_SHARE,
     Shares,
     StressOptions,
     divide_runs,
 )
-from decmesh.tolerance.plan_space import PlanSpace, Push
-from decmesh.tolerance.results import ClaimResult, Failure, SearchResult, StressResult
-from decmesh.tolerance.row_selection import selected_rows
-from decmesh.tolerance.start_times import EARLY_RUNS, EARLY_S, StartTimes
-from decmesh.tolerance.subject import Subject
-from decmesh.tolerance.trial import Trial, TrialResult
-from decmesh.tolerance.untested import LINKS, FaultType, plan_types, target_types, untested_faults
+from decmesh.tolerance.plans.plan_space import PlanSpace, Push
+from decmesh.tolerance.plans.row_selection import selected_rows
+from decmesh.tolerance.plans.start_times import EARLY_RUNS, EARLY_S, StartTimes
+from decmesh.tolerance.plans.subject import Subject
+from decmesh.tolerance.searches.claim_search import (
+    ClaimTest,
+    refute_claims,
+    runs_to_confirm,
+    search_claims,
+)
+from decmesh.tolerance.searches.claim_spaces import claim_space
+from decmesh.tolerance.searches.combinations import CombinationSearch
+from decmesh.tolerance.searches.limit_search import LimitSearch
+from decmesh.tolerance.searches.loss import RATES
+from decmesh.tolerance.searches.results import ClaimResult, Failure, SearchResult, StressResult
+from decmesh.tolerance.searches.untested import (
+    LINKS,
+    FaultType,
+    plan_types,
+    target_types,
+    untested_faults,
+)
+from decmesh.tolerance.trials.budget import Budget, drive
+from decmesh.tolerance.trials.trial import Trial, TrialResult
 from protocol.robot.failsafe import SECOND
 from protocol.robot.scenario import Scenario, ScenarioError, lockstep_overrides
 

@@ -11,9 +11,9 @@ from decmesh.acceptance.specification import parse_specification
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import tree_of
 from decmesh.scenario.specification import COMMENTED_CLAIMS, claims_in, specification_notes
-from decmesh.tolerance.claim_text import claim_result
-from decmesh.tolerance.claims import KINDS
-from decmesh.tolerance.results import ClaimResult
+from decmesh.tolerance.plans.claims import KINDS
+from decmesh.tolerance.searches.results import ClaimResult
+from decmesh.tolerance.views.claim_text import claim_result
 
 
 def test_the_keys_leave_the_digest_unchanged() -> None:

@@ -17,7 +17,7 @@ from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.load import load
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.studies.study.design import parse_vary
-from decmesh.tolerance.claims import parse_claim
+from decmesh.tolerance.plans.claims import parse_claim
 from protocol.process.durations import exact_seconds
 from protocol.process.shares import fraction
 

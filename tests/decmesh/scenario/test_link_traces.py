@@ -19,9 +19,9 @@ from decmesh.scenario.traces.steps import trace_steps
 from decmesh.scenario.traces.unused_part import untested_part
 from decmesh.scenario.writing import scenario_text
 from decmesh.studies.consensus.variants import parse_delays
-from decmesh.tolerance.claim_spaces import claim_space
-from decmesh.tolerance.claims import parse_claim
-from decmesh.tolerance.subject import Subject
+from decmesh.tolerance.plans.claims import parse_claim
+from decmesh.tolerance.plans.subject import Subject
+from decmesh.tolerance.searches.claim_spaces import claim_space
 from plant_server.process.event_log import EventLog
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import LinkCommand

@@ -19,8 +19,8 @@ from decmesh.stability.cuts import cut_loops, cut_stability
 from decmesh.stability.redundancy import redundancy, suggest_spare_links
 from decmesh.stability.redundancy_text import redundancy_warnings
 from decmesh.stability.rounds import rounds_after_fault
-from decmesh.tolerance.faults import Impairment, Plan
-from decmesh.tolerance.subject import Subject
+from decmesh.tolerance.plans.faults import Impairment, Plan
+from decmesh.tolerance.plans.subject import Subject
 from module_agent.assembly import SANDBOXED
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.states import State

@@ -4,8 +4,8 @@ from pathlib import Path
 from typing import Any
 
 from decmesh.studies.fall_rate import clopper_pearson
-from decmesh.tolerance.loss import LossPoint
-from decmesh.tolerance.results import (
+from decmesh.tolerance.searches.loss import LossPoint
+from decmesh.tolerance.searches.results import (
     Finding,
     LossResult,
     Outage,

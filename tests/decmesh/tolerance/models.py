@@ -1,7 +1,7 @@
 """Run the searches on formulas in place of robots."""
 
-from decmesh.tolerance.budget import drive
-from decmesh.tolerance.trial import TRIALS, Problem, TrialResult
+from decmesh.tolerance.trials.budget import drive
+from decmesh.tolerance.trials.trial import TRIALS, Problem, TrialResult
 
 PASSED = TrialResult(complete=True, problems=())
 FAILED = TrialResult(complete=False, problems=(Problem("fall", "the body fell"),))

@@ -6,14 +6,19 @@ import pytest
 
 from decmesh.failure import FailedError
 from decmesh.scenario.reading import read_scenario, tree_of
-from decmesh.tolerance.budget import Budget
-from decmesh.tolerance.claim_search import ClaimTest, refute_claims, runs_to_confirm, search_claims
-from decmesh.tolerance.claim_spaces import claim_space
-from decmesh.tolerance.claims import KINDS, SCALES, parse_claim
-from decmesh.tolerance.fault_tables import describe_plan
-from decmesh.tolerance.faults import Fault, Impairment, Plan, Target
-from decmesh.tolerance.subject import Subject
-from decmesh.tolerance.untested import untested_faults
+from decmesh.tolerance.plans.claims import KINDS, SCALES, parse_claim
+from decmesh.tolerance.plans.fault_tables import describe_plan
+from decmesh.tolerance.plans.faults import Fault, Impairment, Plan, Target
+from decmesh.tolerance.plans.subject import Subject
+from decmesh.tolerance.searches.claim_search import (
+    ClaimTest,
+    refute_claims,
+    runs_to_confirm,
+    search_claims,
+)
+from decmesh.tolerance.searches.claim_spaces import claim_space
+from decmesh.tolerance.searches.untested import untested_faults
+from decmesh.tolerance.trials.budget import Budget
 from module_agent.firmware.links.link_model import LOST, LinkModel
 from protocol.robot.events import LinkParameters
 from tests.decmesh.emulation import needs_mujoco

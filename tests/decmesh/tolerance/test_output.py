@@ -11,11 +11,11 @@ from matplotlib import style
 
 from decmesh.plots.figures import STYLE
 from decmesh.progress import PlainConsole
-from decmesh.tolerance import charts, result_text
-from decmesh.tolerance.junit import junit_cases
-from decmesh.tolerance.page import stress_page
-from decmesh.tolerance.results import ClaimResult, SearchResult, StressResult, Untested
-from decmesh.tolerance.text import stress_output
+from decmesh.tolerance.searches.results import ClaimResult, SearchResult, StressResult, Untested
+from decmesh.tolerance.views import charts, result_text
+from decmesh.tolerance.views.junit import junit_cases
+from decmesh.tolerance.views.page import stress_page
+from decmesh.tolerance.views.text import stress_output
 from tests.decmesh.tolerance.examples import (
     FELL,
     TABLE,

@@ -12,12 +12,13 @@ from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance import subject, trial
-from decmesh.tolerance.claims import parse_claim
-from decmesh.tolerance.junit import junit_cases
-from decmesh.tolerance.options import StressOptions
+from decmesh.tolerance.plans import subject
+from decmesh.tolerance.plans.claims import parse_claim
+from decmesh.tolerance.plans.options import StressOptions
 from decmesh.tolerance.stress_test import StressTest
-from decmesh.tolerance.trial import TRIALS, Problem, TrialResult
+from decmesh.tolerance.trials import trial
+from decmesh.tolerance.trials.trial import TRIALS, Problem, TrialResult
+from decmesh.tolerance.views.junit import junit_cases
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import FAULTS
 from tests.decmesh.tolerance.models import ModelPool, Pool

@@ -11,18 +11,18 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of
-from decmesh.tolerance import result_text
-from decmesh.tolerance.claim_spaces import claim_space
-from decmesh.tolerance.claims import parse_claim
-from decmesh.tolerance.fault_tables import describe, event_tables
-from decmesh.tolerance.faults import Fault, Plan, further_targets, outage_targets, push_target
-from decmesh.tolerance.options import EARLY_SHARE, StressOptions, divide_rest
-from decmesh.tolerance.page import stress_page
-from decmesh.tolerance.plan_space import PlanSpace, Push
-from decmesh.tolerance.row_selection import selected_rows
+from decmesh.tolerance.plans.claims import parse_claim
+from decmesh.tolerance.plans.fault_tables import describe, event_tables
+from decmesh.tolerance.plans.faults import Fault, Plan, further_targets, outage_targets, push_target
+from decmesh.tolerance.plans.options import EARLY_SHARE, StressOptions, divide_rest
+from decmesh.tolerance.plans.plan_space import PlanSpace, Push
+from decmesh.tolerance.plans.row_selection import selected_rows
+from decmesh.tolerance.plans.subject import Subject
+from decmesh.tolerance.searches.claim_spaces import claim_space
 from decmesh.tolerance.stress_test import StressTest
-from decmesh.tolerance.subject import Subject
-from decmesh.tolerance.trial import Problem, TrialResult
+from decmesh.tolerance.trials.trial import Problem, TrialResult
+from decmesh.tolerance.views import result_text
+from decmesh.tolerance.views.page import stress_page
 from protocol.robot.events import boards_of
 from tests.decmesh.tolerance.examples import TABLE, failing_row, passing_row, result
 from tests.decmesh.tolerance.test_output import printed

@@ -8,7 +8,7 @@ import decmesh
 from decmesh.launch.twin import Twin
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
-from decmesh.tolerance.faults import outage_targets
+from decmesh.tolerance.plans.faults import outage_targets
 from module_agent.assembly import build_board
 from plant_server.body.biped_model import ATTITUDE, COM
 from protocol.robot.events import PERFECT, LinkOrder, encode_board_command

@@ -11,6 +11,7 @@ from pathlib import Path
 from msgspec.structs import replace
 from pydantic import TypeAdapter
 
+from decmesh.evaluation.totals import longer_requirements
 from decmesh.failure import FailedError
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.forks import call_isolated
@@ -45,7 +46,6 @@ from decmesh.scenario.writing import EXTENDS, scenario_text, toml
 from decmesh.stability.redundancy import Suggestion
 from decmesh.tolerance.explanation.factors import Factors, Selection
 from decmesh.tolerance.explanation.outcome import Outcome
-from decmesh.tolerance.totals import longer_requirements
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import SANDBOXED, CustomParts
 from plant_server.session.record import NATURAL_ENDINGS

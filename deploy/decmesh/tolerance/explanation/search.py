@@ -12,10 +12,10 @@ from dataclasses import dataclass
 from itertools import combinations, takewhile
 
 from decmesh.metrics.judging.judgement import Status
-from decmesh.tolerance.budget import BudgetSpentError
 from decmesh.tolerance.explanation.factors import Factor, Selection
 from decmesh.tolerance.explanation.outcome import Failure, Outcome
-from decmesh.tolerance.shrinking import Candidates, Reduction
+from decmesh.tolerance.searches.shrinking import Candidates, Reduction
+from decmesh.tolerance.trials.budget import BudgetSpentError
 
 EXHAUSTIVE_FACTORS_MAX = 6
 

@@ -9,8 +9,8 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy, stored_judging
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
-from decmesh.tolerance.faults import Plan
-from decmesh.tolerance.trial import REQUIREMENT, Trial, run_trial
+from decmesh.tolerance.plans.faults import Plan
+from decmesh.tolerance.trials.trial import REQUIREMENT, Trial, run_trial
 
 pytestmark = pytest.mark.slow
 

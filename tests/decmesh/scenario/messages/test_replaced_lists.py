@@ -11,8 +11,8 @@ from decmesh.cli.options.run_shortcuts import load_with_shortcuts
 from decmesh.scenario.load import load
 from decmesh.scenario.messages.replaced_lists import replaced_list_notes
 from decmesh.scenario.reading import available, read_scenario
-from decmesh.tolerance.faults import Plan
-from decmesh.tolerance.subject import Subject
+from decmesh.tolerance.plans.faults import Plan
+from decmesh.tolerance.plans.subject import Subject
 from tests.commands import decmesh
 
 LOSS = 'event=[{at_s=1,do="loss",loss=0.001}]'

@@ -6,8 +6,8 @@ from random import Random
 import pytest
 
 from decmesh.launch.twin import Twin
-from decmesh.tolerance.fault_tables import event_tables
-from decmesh.tolerance.faults import Fault, outage_targets
+from decmesh.tolerance.plans.fault_tables import event_tables
+from decmesh.tolerance.plans.faults import Fault, outage_targets
 from module_agent.assembly import build_board
 from module_agent.firmware.board_in_c import C_AVAILABLE, BoardInC
 from protocol.robot.states import DRIVING, State

@@ -13,8 +13,8 @@ from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import read_scenario
 from decmesh.stability.parts import add_typical_parts
-from decmesh.tolerance.fault_tables import event_tables
-from decmesh.tolerance.faults import Fault, outage_targets
+from decmesh.tolerance.plans.fault_tables import event_tables
+from decmesh.tolerance.plans.faults import Fault, outage_targets
 from plant_server.body.stance import FOOT_COLUMNS, SoleContact
 from tests.module_agent.firmware.failsafe.runs import BRAKES, MODE
 

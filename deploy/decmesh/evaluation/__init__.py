@@ -1,0 +1,1 @@
+"""The one way to simulate, follow up and judge a scenario."""

@@ -1,0 +1,125 @@
+"""Whether a run has returned to the fault-free motion, and its early end if it has.
+
+Most outages leave no trace, and a longer run would repeat the fault-free one. A recovery counts
+only after the last event, when the fault-free robot has no large movement left to make, and if the
+future follows from the motion: requirements cover the whole run, and custom code or firmware can
+hide state. With two legs, the motion includes the feet and the sideways sway (`stance`).
+"""
+
+from math import ceil, radians
+
+import numpy as np
+
+from decmesh.evaluation.stance import STANCE_TOLERANCES, stance_states
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging import gates
+from decmesh.metrics.judging.judgement import Reason
+from decmesh.metrics.judging.kinds import RunVerdict
+from decmesh.recording.trajectory import Simulation, Trajectory
+from decmesh.tabular.columns import Floats
+from plant_server.session.record import CUT_OFF
+from protocol.robot.scenario import Scenario
+from protocol.robot.states import State
+
+Checkpoints = tuple[tuple[float, ...], ...]
+"""The joint angles, joint rates and any `stance_states` of the fault-free run, per `INTERVAL_S`."""
+INTERVAL_S, MATCHES = 0.125, 8
+"""A run has recovered if this many consecutive checkpoints match, which takes a second."""
+ANGLE_RAD, RATE_RAD_S = radians(1.5), radians(15.0)
+"""The largest differences that match. Another order of elections causes nearly as much."""
+REMAINING_RAD = radians(5.0)
+"""The fault-free robot has done its task when no joint will move further than this."""
+
+
+def trial_warnings(analysis: RunAnalysis) -> list[RunVerdict]:
+    """Return the warnings of a run, except those about faults that the search placed in vain."""
+    incidental = analysis.ledger.incidental_messages
+    return [warning for warning in analysis.verdicts if warning.message not in incidental]
+
+
+def can_end_early(scenario: Scenario) -> bool:
+    """Return whether runs of a scenario may end when they have recovered."""
+    custom = scenario.rig.sources or scenario.emulated or scenario.has_step_boards
+    return not (scenario.requirements or custom)
+
+
+def checkpoints(run: Trajectory) -> Checkpoints:
+    """Sample the fault-free run."""
+    return tuple(map(tuple, np.round(_states(run), 6).tolist()))
+
+
+def deviates(run: Trajectory, expected: Checkpoints) -> bool:
+    """Return whether a run differs from the fault-free one in its last second."""
+    pairs, tolerances = list(zip(_states(run), expected, strict=False)), _tolerances(run.scenario)
+    return not all(_matches(*pair, tolerances) for pair in pairs[-MATCHES:])
+
+
+def has_recovered(analysis: RunAnalysis, end_tick: int, expected: Checkpoints) -> bool:
+    """Return whether a run whose added faults end at `end_tick` has recovered by its end."""
+    run = analysis.trajectory
+    last = run.end_tick // _interval_ticks(run.scenario)
+    quiet = _first_checkpoint(run.scenario, end_tick, expected) + MATCHES - 1 <= last
+    return quiet and not deviates(run, expected) and _is_settled(analysis)
+
+
+def run_until_recovered(
+    simulation: Simulation, end_tick: int, expected: Checkpoints
+) -> RunAnalysis:
+    """Continue a run whose added faults end at `end_tick`. An early end is `CUT_OFF`."""
+    scenario = simulation.scenario
+    interval = _interval_ticks(scenario)
+    plant = simulation.plant
+    matches, joints = 0, slice(2 * len(scenario.boards))
+    tolerances = _tolerances(scenario)[joints]
+    for number in range(_first_checkpoint(scenario, end_tick, expected), len(expected)):
+        simulation.run_until(number * interval)
+        if plant.over:
+            break
+        state = np.hstack([plant.body.angles_rad, plant.body.rates_rad_s])
+        matches = matches + 1 if _matches(state, expected[number][joints], tolerances) else 0
+        if matches == MATCHES:
+            simulation.run_until(plant.tick + 1)
+            if plant.over:
+                break
+            analysis = RunAnalysis(simulation.trajectory(plant.outcome(0.0, CUT_OFF)))
+            if deviates(analysis.trajectory, expected):  # Only the joints have matched.
+                matches = 0
+            elif _is_settled(analysis):
+                return analysis
+    return RunAnalysis(simulation.finish())
+
+
+def _first_checkpoint(scenario: Scenario, end_tick: int, expected: Checkpoints) -> int:
+    """Return the number of the first checkpoint that counts towards a recovery."""
+    quiet_tick = max([end_tick, *scenario.event_ticks])
+    angles_rad = np.array(expected)[:, : len(scenario.boards)]
+    moving = np.flatnonzero(np.abs(angles_rad - angles_rad[-1]).max(axis=1) > REMAINING_RAD)
+    return max(quiet_tick // _interval_ticks(scenario), int(moving.max(initial=0))) + 1
+
+
+def _interval_ticks(scenario: Scenario) -> int:
+    return ceil(INTERVAL_S / scenario.run.tick_s)
+
+
+def _states(run: Trajectory) -> Floats:
+    interval = _interval_ticks(run.scenario)
+    stance = [] if not run.scenario.has_two_legs else [stance_states(run, interval)]
+    return np.hstack([run.angles_rad[::interval], run.rates_rad_s[::interval], *stance])
+
+
+def _tolerances(scenario: Scenario) -> Floats:
+    joints = np.repeat([ANGLE_RAD, RATE_RAD_S], len(scenario.boards))
+    return joints if not scenario.has_two_legs else np.concatenate([joints, STANCE_TOLERANCES])
+
+
+def _matches(state: Floats, expected: tuple[float, ...], tolerances: Floats) -> bool:
+    return bool(np.all(np.abs(state - expected) < tolerances))
+
+
+def _is_settled(analysis: RunAnalysis) -> bool:
+    """Return whether all boards run normally, since a balanced body stands briefly without one."""
+    run = analysis.trajectory
+    running = np.all(run.state[-1, run.scenario.built_in] == State.RUNNING)
+    return bool(running) and not any(
+        gates.RECOVERY.counts(Reason.of(warning)) for warning in trial_warnings(analysis)
+    )

@@ -1,0 +1,1 @@
+"""Fault plans, the scenario under test, and the claims and options that select them."""

@@ -1,0 +1,237 @@
+"""The scenario under test, and its variant for each plan.
+
+A plan edits the scenario's tables, as a user would. The same tables give both the run of the search
+and the file of a finding, so the file shows the same failure.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from copy import deepcopy
+from math import ceil
+from pathlib import Path
+from typing import Any
+
+from decmesh.evaluation.totals import Energies, longer_requirements
+from decmesh.metrics.judging.follow_up import FOLLOW_UP_S, TAIL_S, TWO_LEGS_S
+from decmesh.metrics.judging.requirements import is_recovery
+from decmesh.scenario.load import resolved
+from decmesh.scenario.reading import WrittenScenario
+from decmesh.scenario.requirements import parse_requirement
+from decmesh.scenario.schema.tables import SEED_LIMIT
+from decmesh.scenario.specification import without_claims
+from decmesh.scenario.writing import scenario_text
+from decmesh.tolerance.plans.fault_tables import event_tables, link_tables
+from decmesh.tolerance.plans.faults import Fault, Length, Plan, seconds
+from decmesh.tolerance.plans.start_times import EARLY_S, StartTimes
+from protocol.robot.events import MotorFault, Plug, Unplug
+from protocol.robot.link_traces import written_events
+from protocol.robot.modules import Attach
+from protocol.robot.scenario import Scenario, ScenarioEvent
+
+QUEUE_TICKS = 4
+"""Allowance for commands that share a tick, of which the plant executes one per tick."""
+
+
+class Subject:
+    """A scenario to which faults are added."""
+
+    def __init__(self, source: WrittenScenario, longest_s: float) -> None:
+        """Validate the scenario, for faults of up to `longest_s`. Raises `ScenarioError`."""
+        self._source = source
+        self.scenario = resolved(source._replace(tree=deepcopy(source.tree)))
+        self.tick_s = self.scenario.run.tick_s
+        self.ticks = self.scenario.run.ticks
+        self.longest_ticks = max(1, round(longest_s / self.tick_s))
+        self.early_ticks = min(ceil(round(EARLY_S / self.tick_s, 6)), self.ticks)
+        self._tail_ticks = ceil(TAIL_S / self.tick_s)
+        self.extends = True
+        """Whether runs may be longer than the scenario, which needs a body that stands so long."""
+        self.energies: dict[Length, Energies] = {}
+        """The required energies of the complete fault-free runs."""
+        self._event_ticks = [event.tick for event in written_events(self.scenario)]
+        self.busy_ticks = frozenset(_execution_ticks(self._event_ticks))
+        """The ticks in which the plant executes the scenario's own commands."""
+
+    @property
+    def file(self) -> Path | None:
+        """The scenario's file, if it has one."""
+        return self._source.path if self._source.path.is_file() else None
+
+    @property
+    def lowest_joint(self) -> str:
+        """The name of the first board in overrides. With two legs, it means both ankles."""
+        if not self.scenario.has_two_legs:
+            return self.scenario.joints[0]
+        return str(self._source.tree["board"][0]["joint"])
+
+    def start_times(self, motion: Sequence[float]) -> StartTimes:
+        """Return the distribution of start times, given the fault-free `TrialResult.motion`."""
+        return StartTimes(self.ticks, motion, self._event_ticks, self.busy_ticks)
+
+    def ticks_of(self, length: Length) -> int:
+        """Return the duration of a run."""
+        if length == "own":
+            return self.ticks
+        extended_ticks = self.ticks + self.longest_ticks + self._tail_ticks
+        if length == "extended":
+            return extended_ticks
+        slow_falls = (
+            event.tick + ceil(TWO_LEGS_S / self.tick_s)
+            for event in (*self.scenario.events, *self._leader_commands)
+            if self.scenario.has_two_legs and isinstance(event.command, MotorFault | Unplug)
+        )
+        return max([extended_ticks + ceil(FOLLOW_UP_S / self.tick_s), *slow_falls])
+
+    def added_energies(self, plan: Plan) -> Energies:
+        """Return the fault-free energies between the end of the scenario and that of a plan's run.
+
+        The cost of a lasting fault grows without bound, so its follow-up has no limit on energy.
+        """
+        if plan.is_fault_free or (plan.length == "follow-up" and not plan.ends):
+            return {}
+        own, longer = self.energies.get("own", {}), self.energies.get(plan.length, {})
+        return {name: longer[name] - own[name] for name in own if name in longer}
+
+    def is_late(self, plan: Plan) -> bool:
+        """Return whether the scenario ends too soon after an outage or a lasting fault's onset."""
+        last_tick = max((fault.end_tick for fault in plan.faults), default=0)
+        return not plan.is_fault_free and last_tick + self._tail_ticks > self.ticks
+
+    def permits(self, plan: Plan) -> bool:
+        """Return whether all faults lie within the run and would act as the plan specifies."""
+        return not self._overflows_queue(plan) and all(
+            0 <= fault.start_tick < self.ticks
+            and fault.start_tick not in self.busy_ticks
+            and fault.ticks > (fault.amount if fault.target.kind == "flap" else 0)
+            and self._busy_until(fault) < self._last_tick
+            and (fault.target.kind != "push" or fault.end_tick <= self.ticks)
+            and not self._meets_absence(fault, plan)
+            and not self._cuts_recovery_short(fault)
+            for fault in plan.faults
+        )
+
+    def scenario_of(self, plan: Plan) -> Scenario:
+        """Resolve the scenario of a plan. Its custom classes have been checked already."""
+        return resolved(self._source._replace(tree=self._tables(plan)), (), lambda _source: False)
+
+    def file_text(self, plan: Plan, folder: Path) -> str:
+        """Return the scenario file of a plan, to be saved in `folder`."""
+        tables = without_claims(self._tables(plan))
+        if plan.length != "own" and (texts := self.scenario.requirements):
+            tables["require"] = longer_requirements(texts, self.added_energies(plan))
+        return scenario_text(tables, self.file, folder)
+
+    def _tables(self, plan: Plan) -> dict[str, Any]:
+        tables = deepcopy(self._source.tree)
+        if (ticks := self.ticks_of(plan.length)) > self.ticks:
+            tables.setdefault("run", {})["duration_s"] = seconds(ticks, self.tick_s)
+        if self.scenario.spare_links:  # Its default rounds would adapt to the added faults.
+            tables.setdefault("election", {})["rounds"] = self.scenario.election.rounds
+        if plan.seed_offset:
+            seed = (self.scenario.run.seed + plan.seed_offset) % SEED_LIMIT
+            tables.setdefault("run", {})["seed"] = seed
+        if links := link_tables(plan, self.tick_s):
+            tables.setdefault("link", []).extend(links)
+        end_s = seconds(ticks, self.tick_s)
+        for fault in sorted(plan.faults, key=lambda fault: fault.start_tick):
+            events = event_tables(fault, self.tick_s)  # A link can flap beyond the end of the run.
+            tables.setdefault("event", []).extend(each for each in events if each["at_s"] < end_s)
+        return tables
+
+    @property
+    def _last_tick(self) -> int:
+        return self.ticks_of("extended" if self.extends else "own")
+
+    def _overflows_queue(self, plan: Plan) -> bool:
+        """Return whether the added commands would push one beyond the scenario's end."""
+        added = [start for fault in plan.faults for start, _ in fault.spans]
+        added += [end for fault in plan.faults for end in _ending_commands(fault)]
+        own, both = (
+            sum(tick >= self.ticks for tick in _execution_ticks(t for t in due if t < self.ticks))
+            for due in (self._event_ticks, self._event_ticks + added)
+        )
+        return both > own
+
+    def _cuts_recovery_short(self, fault: Fault) -> bool:
+        """Return whether the scenario would end before a required recovery can be measured.
+
+        Such a run violates the requirement whatever the robot does. The first election after a
+        fault can still fail, so there must be time for two.
+        """
+        election = self.scenario.election
+        measures = (parse_requirement(text).measure for text in self.scenario.requirements)
+        needed = self._busy_until(fault) - fault.end_tick + 2 * election.period_ticks
+        ends = _ending_commands(fault)
+        late = any(end < self.ticks <= end + needed + election.rounds for end in ends)
+        return late and any(map(is_recovery, measures))
+
+    def _meets_absence(self, fault: Fault, plan: Plan) -> bool:
+        """Return whether a fault would hit an absent board, or unplug one twice."""
+        unplugs = fault.target.kind == "unplug"
+        end_tick = self._busy_until(fault) if unplugs else fault.start_tick
+        absences = [span for board in fault.target.boards for span in self._absences(board)]
+        if unplugs:
+            absences += [  # Even a redundant plug in the scenario would end the outage.
+                (event.tick, event.tick)
+                for event in self.scenario.events
+                if isinstance(event.command, Plug) and event.command.board in fault.target.boards
+            ]
+            absences += self._leader_absences(fault.target.boards[0])
+            absences += [
+                (other.start_tick, self._busy_until(other))
+                for other in plan.faults
+                if other is not fault and other.target == fault.target
+            ]
+        return any(first <= end_tick and fault.start_tick <= last for first, last in absences)
+
+    @property
+    def _leader_commands(self) -> list[ScenarioEvent]:
+        """The scenario's events for a leader, without a meaningful board."""
+        events = self.scenario.leader_events
+        return [ScenarioEvent(event.tick, event.action.command) for event in events]
+
+    def _leader_absences(self, board: int) -> Iterator[tuple[int, int]]:
+        """Yield the outages of a board's leader. Another fault can make any board the leader."""
+        events = self.scenario.leader_events
+        for i, event in enumerate(events):
+            action = event.action
+            if isinstance(action.command, Unplug) and board in self.scenario.legs[action.leg]:
+                ends = (later.tick for later in events[i:] if later.action == action.end)
+                yield event.tick, next(ends, self._last_tick) + self._start_up_ticks(board)
+
+    def _absences(self, board: int) -> Iterator[tuple[int, int]]:
+        """Yield the first and last tick of each absence of a board in the scenario itself."""
+        since = 0 if board in self.scenario.sockets else None
+        for event in self.scenario.events:
+            command = event.command
+            if not isinstance(command, Unplug | Plug | Attach) or command.board != board:
+                continue
+            if isinstance(command, Unplug):
+                since = event.tick if since is None else since
+            elif since is not None:
+                yield since, event.tick + self._start_up_ticks(board)
+                since = None
+        if since is not None:
+            yield since, self._last_tick
+
+    def _busy_until(self, fault: Fault) -> int:
+        """Return the tick by which a fault has ended and a replugged board has started."""
+        if fault.target.kind != "unplug":
+            return fault.end_tick
+        return fault.end_tick + self._start_up_ticks(fault.target.boards[0])
+
+    def _start_up_ticks(self, board: int) -> int:
+        clock = self.scenario.boards[board].clock
+        return clock.start_up_ticks + clock.start_up_jitter_ticks + QUEUE_TICKS
+
+
+def _ending_commands(fault: Fault) -> list[int]:
+    """Return the ticks of a fault's heals or its plug. Other faults contain their duration."""
+    kinds = ("cut", "one-way", "cut-all", "flap", "loss", "delay", "unplug")
+    return [end for _, end in fault.spans if fault.target.kind in kinds and not fault.lasting]
+
+
+def _execution_ticks(due_ticks: Iterable[int]) -> Iterator[int]:
+    """Yield the tick in which each command is executed, at one command per tick (S15)."""
+    tick = -1
+    for due_tick in sorted(due_ticks):
+        yield (tick := max(tick + 1, due_tick))

@@ -1,0 +1,292 @@
+"""The faults within a claim: those that must pass to confirm it, and further random ones.
+
+A milder fault can fail where a more severe one passes, so every claim is tested below its limit
+too. A fault with a start time is confirmed for each of its targets separately, by:
+
+1. faults at the limit that start early, as in the tolerance table, for each fault type;
+2. faults at the limit all over the scenario, and at its events;
+3. `SAMPLES` faults of evenly spread severity, at independent, uniformly random times;
+4. very mild faults, of a half, a quarter, ... of the limit.
+
+If 5 % of a target's faults fail, step 3 alone finds one with 95 % probability. Steps of severity
+only raise that probability, by the inequality of arithmetic and geometric means. A test passes only
+if all targets and claims do, so their number needs no correction.
+"""
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from functools import partial
+from itertools import cycle, islice
+from math import ceil, floor, log
+from random import Random
+from typing import cast
+
+from decmesh.metrics.injected.motor_faults import default_limit_nm, limit_key
+from decmesh.scenario.messages.link_notes import SHORTER_BURSTS
+from decmesh.scenario.ticks import ticks_up
+from decmesh.tolerance.plans.claims import Claim, invalid_claim
+from decmesh.tolerance.plans.fault_tables import shortens_bursts
+from decmesh.tolerance.plans.faults import (
+    ALL_LINKS,
+    FLAP_PERIODS_S,
+    Fault,
+    Impairment,
+    ImpairmentKind,
+    Kind,
+    Plan,
+    Target,
+    all_links_target,
+    link_targets,
+    motor_targets,
+    outage_targets,
+    period_ticks,
+    push_target,
+    push_targets,
+    push_ticks,
+    seconds,
+    sensor_targets,
+)
+from decmesh.tolerance.plans.start_times import StartTimes, early_starts
+from decmesh.tolerance.plans.subject import Subject
+from decmesh.tolerance.searches.loss import CONFIDENCE, FAILURE_PROBABILITY
+from protocol.robot.events import DELAY_TICKS_MAX
+from protocol.robot.scenario import Scenario
+from protocol.robot.sensors import FAULTS, SENSORS, SHIFTS, FaultKind
+
+SAMPLES = ceil(log(1.0 - CONFIDENCE) / log(1.0 - FAILURE_PROBABILITY))
+TILES_MAX, ONSETS, EVENTS_MAX, HALVINGS = 100, 20, 16, 10
+"""Step 2 has up to this many outages, onsets of a lasting fault, and events; step 4 has these."""
+LOWER_LEVELS = 9
+"""A fault of the whole run is also tested at 10, 20, ... 90 % of its limit."""
+DRAWS_MAX = 200
+"""Start times that are tried for a fault, since it can be impossible at some."""
+IMPAIRMENTS = ("loss", "bursts", "jitter", "duplicate", "reorder", "corrupt")
+SIGNED = ("offset", "drift", "push")
+
+
+@dataclass(frozen=True)
+class ImpairmentSpace:
+    """A random fault of every link for the whole run. Each run has its own seed."""
+
+    kind: ImpairmentKind
+    limit: float
+
+    def required(self) -> list[Plan]:
+        """Return the plans that confirm the claim."""
+        lower = [step / (LOWER_LEVELS + 1) for step in range(LOWER_LEVELS, 0, -1)]
+        return [self._plan(share, seed) for seed, share in enumerate([1.0] * SAMPLES + lower, 1)]
+
+    def further(self, random: Random, _times: StartTimes) -> Plan:
+        """Draw a plan; every second one is at the limit."""
+        share = 1.0 if random.getrandbits(1) else 1.0 - random.random()
+        return self._plan(share, random.randrange(1000, 2**31))
+
+    def is_at_limit(self, plan: Plan) -> bool:
+        """Return whether a plan of this space has the highest severity."""
+        return plan.impairments[0].level == self.limit
+
+    def missing_targets(self, _plans: list[Plan]) -> list[str]:
+        """Return no target, because such a fault is always possible."""
+        return []
+
+    def _plan(self, share: float, seed_offset: int) -> Plan:
+        level = _steps(share, self.limit) if self.kind == "jitter" else _part(share, self.limit)
+        return Plan(seed_offset=seed_offset, impairment=Impairment(self.kind, level))
+
+
+@dataclass(frozen=True)
+class TimedSpace:
+    """Faults that start at any time in the scenario. A severity of 1 is the limit."""
+
+    subject: Subject
+    targets: list[Target]
+    limit: float
+    """In ticks, for a duration or a delay."""
+
+    def required(self) -> list[Plan]:
+        """Return the plans that confirm the claim, in an order that varies target and step."""
+        plans = [plan for target in self.targets for plan in self._required_of(target)]
+        Random(self.subject.scenario.run.seed).shuffle(plans)  # noqa: S311 - seeded search
+        return list(dict.fromkeys(filter(self.subject.permits, plans)))
+
+    def further(self, random: Random, times: StartTimes) -> Plan:
+        """Draw a plan. Start times are denser where the robot moves."""
+        target = random.choice(self.targets)
+        severity = random.choice((1.0, 1.0 - random.random(), (1.0 - random.random()) ** 3))
+        start_tick = times.quantile(random.random())
+        return self._plan(target, random.choice(_variants(target)), severity, random, start_tick)
+
+    def is_at_limit(self, plan: Plan) -> bool:
+        """Return whether a plan of this space has the highest severity."""
+        (fault,) = plan.faults
+        has_size = fault.lasting or fault.target.kind == "push"
+        return (abs(fault.amount) if has_size else fault.ticks) == self.limit
+
+    def missing_targets(self, plans: list[Plan]) -> list[str]:
+        """Return the targets for which none of the plans has a fault at the limit."""
+        faults = (plan.faults[0] for plan in plans)
+        tested = {
+            fault.target
+            for fault in faults
+            if fault.lasting or fault.target.kind == "push" or fault.ticks == self.limit
+        }
+        missing = (target for target in self.targets if target not in tested)
+        return list(dict.fromkeys(f"{target.kind} {target.name}" for target in missing))
+
+    def _required_of(self, target: Target) -> Iterator[Plan]:
+        subject, variants = self.subject, _variants(target)
+        name = f"{target.name}{target.direction_deg or ''}"
+        random = Random(f"{subject.scenario.run.seed} {target.kind} {name}")  # noqa: S311
+        for variant in variants:
+            at_limit = partial(self._plan, target, variant, 1.0, random)
+            yield from early_starts(at_limit, subject.permits, subject.early_ticks, random)
+        for variant, start_tick in zip(cycle(variants), self._spread_starts(target, random)):
+            yield self._plan(target, variant, 1.0, random, start_tick)
+        severities = [(step + 1 - random.random()) / SAMPLES for step in range(SAMPLES)]
+        for severity in severities:
+            mild = partial(self._plan, target, random.choice(variants), severity, random)
+            yield from self._possible(mild, subject.ticks, random)
+        for variant, halvings in zip(cycle(variants), range(1, HALVINGS + 1)):
+            mild = partial(self._plan, target, variant, 0.5**halvings, random)
+            yield from self._possible(mild, subject.early_ticks, random)
+
+    def _spread_starts(self, target: Target, random: Random) -> list[int]:
+        """Return the start ticks of step 2. Up to `TILES_MAX` outages leave no gap."""
+        subject = self.subject
+        (sample,) = self._plan(target, _variants(target)[0], 1.0, random, 0).faults
+        needed = ceil(subject.ticks / sample.ticks)
+        count = ONSETS if sample.lasting else min(max(needed, ONSETS), TILES_MAX)
+        times = subject.start_times(())
+        events = times.event_ticks[:: ceil(len(times.event_ticks) / EVENTS_MAX) or 1]
+        around = [max(tick - sample.ticks // 2, 0) for tick in events]
+        tiles = [subject.ticks * tile // count for tile in range(count)]
+        return list(map(times.free, [*tiles, *events, *around]))
+
+    def _possible(self, plan_at: Callable[[int], Plan], ticks: int, random: Random) -> list[Plan]:
+        """Return a possible plan that starts at a random one of the first `ticks`, if any."""
+        plans = (plan_at(random.randrange(ticks)) for _ in range(DRAWS_MAX))
+        return list(islice(filter(self.subject.permits, plans), 1))
+
+    def _plan(
+        self,
+        target: Target,
+        variant: FaultKind | float | None,
+        severity: float,
+        random: Random,
+        start_tick: int,
+    ) -> Plan:
+        kind, limit, tick_s = target.kind, self.limit, self.subject.tick_s
+        fault = Fault(target, start_tick, 1, lasting=True)
+        if isinstance(variant, float):
+            fault = fault._replace(value=variant * _part(severity, limit))
+            if kind == "push":
+                fault = fault._replace(ticks=push_ticks(tick_s), lasting=False)
+        elif kind == "motor-weak":
+            share = round(1.0 - severity * (1.0 - limit), 3)
+            fault = fault._replace(value=limit if severity == 1.0 else max(share, limit))
+        elif kind == "delay":
+            fault = fault._replace(value=_steps(severity, limit))
+        elif kind == "flap":
+            shortest, longest = _flap_periods(tick_s)
+            ticks = shortest + _steps(severity, limit - shortest)
+            period = random.randint(shortest, min(longest, ticks - 1))
+            fault = Fault(target, start_tick, ticks, period)
+        else:
+            fault = Fault(target, start_tick, _steps(severity, limit), variant)
+        return Plan((fault,))
+
+
+ClaimSpace = ImpairmentSpace | TimedSpace
+
+
+def claim_space(claim: Claim, subject: Subject) -> ClaimSpace:
+    """Return the faults of a claim. Raises `FailedError` if the scenario can have none."""
+    scenario, limit = subject.scenario, claim.limit
+    targets = _targets(claim.kind, scenario)
+    if not targets:
+        raise invalid_claim(claim.text, "this robot has no part with such faults; remove the claim")
+    if claim.kind == "bursts" and shortens_bursts(scenario):
+        raise invalid_claim(claim.text, f"{SHORTER_BURSTS}; test this claim without the trace")
+    if claim.kind == "motor-weak":
+        _require_torque_limits(claim, scenario)
+    if claim.unit in ("duration", "time"):
+        limit = _limit_ticks(claim, subject.tick_s)
+    if claim.kind in IMPAIRMENTS:
+        return ImpairmentSpace(cast("ImpairmentKind", claim.kind), limit)
+    return TimedSpace(subject, targets, limit)
+
+
+def _require_torque_limits(claim: Claim, scenario: Scenario) -> None:
+    for board, joint in enumerate(scenario.joints):
+        commands = (event.command for event in scenario.events)
+        if (limit_nm := default_limit_nm(scenario, board, commands)) is not None:
+            problem = (
+                f"{joint} has the default torque limit of {limit_nm:,g} N m, which"
+                f" is not that of a real motor; set {limit_key(scenario, board)}"
+            )
+            raise invalid_claim(claim.text, problem)
+
+
+def _limit_ticks(claim: Claim, tick_s: float) -> int:
+    ticks = floor(round(claim.limit / tick_s, 6))
+    if claim.unit == "time":
+        ticks = ticks_up(1e3 * claim.limit, 1e3 * tick_s)
+    fewest = _flap_periods(tick_s)[0] + 1 if claim.kind == "flap" else 1
+    if ticks < fewest:
+        shortest = f"{seconds(1e3 * fewest, tick_s):g}ms"
+        raise invalid_claim(claim.text, f"no such fault is that short; use at least {shortest}")
+    if claim.unit == "time" and ticks > DELAY_TICKS_MAX:
+        longest = f"{seconds(1e3 * DELAY_TICKS_MAX, tick_s):g}ms"
+        problem = f"a link delays by at most {DELAY_TICKS_MAX} ticks; use at most {longest}"
+        raise invalid_claim(claim.text, problem)
+    return ticks
+
+
+def _targets(kind: str, scenario: Scenario) -> list[Target]:
+    """List the parts of a robot that a claim concerns."""
+    part, _, fault = kind.partition("-")
+    if kind in ("cut-all", *IMPAIRMENTS):
+        return all_links_target(scenario)
+    if kind in ("flap", "delay"):
+        links = link_targets(scenario, cast("Kind", kind))
+        return links + [Target("delay", ALL_LINKS)] * (kind == "delay" and len(links) > 1)
+    if part == "motor":
+        kinds = [kind] if fault else ["motor-off", "motor-stuck"]
+        return [target for each in kinds for target in motor_targets(scenario, cast("Kind", each))]
+    if fault in FAULTS:
+        return _sensors_with(fault, part, scenario)
+    if kind == "push":
+        return push_targets(push_target(scenario))
+    return [
+        target
+        for target in outage_targets(scenario)
+        if kind in (target.kind, target.name.partition(".")[2])
+        or (kind, target.kind) == ("cut", "one-way")
+    ]
+
+
+def _sensors_with(fault: FaultKind, part: str, scenario: Scenario) -> list[Target]:
+    """List the sensors for one fault type, whether or not their boards can detect it."""
+    if fault in SHIFTS:  # The sensors of one claim must have the unit of its limit.
+        sensors = ("encoder", "imu", "roll") if part == "sensor" else (part,)
+        return sensor_targets(scenario, cast("Kind", fault), sensors)
+    targets = sensor_targets(scenario, "sensor", SENSORS)
+    return [target._replace(sensor_faults=(fault,)) for target in targets]
+
+
+def _variants(target: Target) -> tuple[FaultKind | float | None, ...]:
+    """Return the fault types of a target, or the signs of its faults."""
+    return (1.0, -1.0) if target.kind in SIGNED else target.sensor_faults or (None,)
+
+
+def _flap_periods(tick_s: float) -> tuple[int, int]:
+    return period_ticks(min(FLAP_PERIODS_S), tick_s), period_ticks(max(FLAP_PERIODS_S), tick_s)
+
+
+def _steps(share: float, ticks: float) -> int:
+    return max(ceil(share * ticks), 1)
+
+
+def _part(share: float, limit: float) -> float:
+    """Return a share of a limit, rounded for a readable scenario file."""
+    return limit if share == 1.0 else min(float(f"{share * limit:.3g}"), limit)

@@ -1,0 +1,253 @@
+"""The results of `decmesh stress`. `as_json` gives the output of `--json`."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any, Literal, NamedTuple
+
+from decmesh.tabular.json_types import to_json_types
+from decmesh.tolerance.plans.faults import BASIC_KINDS
+from decmesh.tolerance.searches.loss import LossPoint
+
+ClaimStatus = Literal["holds", "fails", "unconfirmed"]
+
+
+class Failure(NamedTuple):
+    """A failing run of a test in progress, with the fields of `Finding`."""
+
+    faults: list[str]
+    kinds: list[str]
+    requirements: Sequence[str]
+
+
+class Finding(NamedTuple):
+    """A failing run, saved as a scenario file."""
+
+    scenario: Path
+    """The file, which shows the same failure with `decmesh run`."""
+    faults: list[str]
+    """A description of each added fault."""
+    kinds: list[str]
+    """The kinds of its warnings, `requirement` for a violated one, or `error` for a crash."""
+    messages: list[str]
+    """The message of each warning or violation."""
+    minimal: bool | None = None
+    """For a combination: whether no event can be dropped or shortened. False: the runs ran out."""
+    requirements: Sequence[str] = ()
+    """The requirements that it violates."""
+
+
+class Outage(NamedTuple):
+    """One tested outage."""
+
+    start_s: float
+    duration_s: float
+    failed: bool
+    sensor_fault: str | None = None
+    """Its fault type, for a sensor."""
+    period_s: float | None = None
+    """Its period, for a flapping link."""
+
+
+class ToleranceRow(NamedTuple):
+    """The shortest failing outage of one target."""
+
+    fault: str
+    """`cut`, `one-way`, `unplug`, `sensor`, `motor-off`, `motor-stuck`, `cut-all` or `flap`."""
+    target: str
+    """A link (sender first if one way), `all` links, a joint, or a sensor such as `hip.imu`."""
+    fails_at_s: float | None
+    """The duration of the shortest outage that failed; None if none did."""
+    start_s: float | None
+    """Its start time."""
+    scenario: Path | None
+    """Its scenario file."""
+    sensor_fault: str | None
+    """Its fault type, for a sensor."""
+    kinds: list[str]
+    """As in `Finding`; empty without a failure."""
+    messages: list[str]
+    """As in `Finding`; empty without a failure."""
+    runs: int
+    """The number of outages that were tested."""
+    coverage: float
+    """The share of the scenario's duration that lay within at least one of them."""
+    outages: list[Outage]
+    """All of them."""
+    period_s: float | None = None
+    """For a flapping link, the period of the shortest failure."""
+    rested: int = 0
+    """The runs that do not count, because the robot rested exactly."""
+    holder: bool = False
+    """Whether the target holds a roll or yaw joint. The JSON has this key only with two legs."""
+    requirements: Sequence[str] = ()
+    """As in `Finding`; empty without a failure."""
+
+    @property
+    def is_basic(self) -> bool:
+        """Whether `--strict` and `StressResult.has_findings` judge this row."""
+        return self.fault in BASIC_KINDS
+
+
+class LossResult(NamedTuple):
+    """The tolerance of random loss on every link."""
+
+    tolerated: float | None
+    """The highest rate confirmed to fail with less than 5 % probability, at 95 % confidence over
+    all rates together; None if no rate was confirmed."""
+    runs_to_confirm: int
+    """The number of runs without a failure that confirm a rate."""
+    curve: list[LossPoint]
+    """Runs, failures and the 95 % interval of the failure probability at each rate."""
+    finding: Finding | None
+    """A failure at the lowest rate that had one."""
+    unrecovered: int = 0
+    """The runs at the tolerated rate that passed, but ended away from the fault-free motion."""
+    burst_s: float | None = None
+    """The mean duration of a burst; None if frames are lost independently."""
+    rested: int = 0
+    """The runs that do not count, because the robot rested exactly."""
+
+
+class ClaimResult(NamedTuple):
+    """The verdict on a claim such as `cut=100ms`."""
+
+    claim: str
+    """The claim as it was given."""
+    kind: str
+    """Its kind of fault."""
+    limit: float
+    """Its limit in SI units with angles in degrees, or as a share from 0 to 1."""
+    status: ClaimStatus
+    """`unconfirmed` if no run failed, but too few runs count or the scenario itself falls later."""
+    runs: int = 0
+    """The number of runs within the claim."""
+    runs_to_confirm: int = 0
+    """The number of runs that confirm it; 0 if the scenario fails without added faults."""
+    finding: Finding | None = None
+    """A failure within the claim."""
+    unrecovered: int = 0
+    """The runs that passed, but ended away from the fault-free motion."""
+    impossible: Sequence[str] = ()
+    """The targets that can never have a fault at the limit, e.g. because a board is absent."""
+    rested: int = 0
+    """The runs that do not count, because the robot rested exactly."""
+    tested_limit: float | None = None
+    """`limit`, with a time rounded down to whole ticks; None if no run at the limit counts."""
+    elections: int = 0
+    """The number of elections in all runs that count."""
+    failed_elections: int = 0
+    """The number of those that failed."""
+    complete: bool = True
+    """False if the test was stopped before this claim was decided."""
+
+
+class SearchResult(NamedTuple):
+    """The result of a search for fault combinations."""
+
+    faults: int
+    """Faults per plan."""
+    push_n: float
+    """The largest push."""
+    plans: int
+    """The number of plans that were tried, without the runs of shrinking."""
+    failures: int
+    """The number of those that failed."""
+    interval: tuple[float, float] | None
+    """The 95 % interval of the share of failing plans; None unless the plans were random."""
+    margin: float | None
+    """The least margin of a plan that passed: 1 minus the share of a limit that it used."""
+    findings: list[Finding]
+    """The smallest failure of each set of targets."""
+    rested: int = 0
+    """The runs that do not count, because the robot rested exactly."""
+
+
+class Untested(NamedTuple):
+    """Fault types that no run applied to a part of the robot."""
+
+    target: str
+    """A sensor such as `hip.imu`, a motor such as `hip.motor`, `links` or `boards`."""
+    faults: list[str]
+    """The fault types, e.g. `stuck` or `jitter`."""
+    reason: Literal["not-reached", "not-searched", "at-rest"]
+    """The search ended before it tried them, excludes them, or tried them only in exact rest."""
+
+
+class StressResult(NamedTuple):
+    """All results of a stress test. The parts that were not requested are empty or None."""
+
+    scenario: str
+    """The name of the scenario."""
+    folder: Path
+    """The output folder."""
+    duration_s: float
+    """The duration of the scenario, within which faults start."""
+    longest_s: float
+    """The longest fault that was tested."""
+    runs: int
+    """The number of runs, including those reused from the journal."""
+    baseline: Finding | None
+    """The failure of the scenario without added faults, in which case nothing else was tested."""
+    tolerance: list[ToleranceRow]
+    """The tolerance table, worst first."""
+    loss: LossResult | None
+    """The tolerated loss rate."""
+    search: SearchResult | None
+    """The failing combinations."""
+    notes: list[str]
+    """Limitations of this test, one line each."""
+    untested: Sequence[Untested] = ()
+    """The fault types that were not tested. Empty if `baseline` is set, as then none was."""
+    bursts: LossResult | None = None
+    """The tolerated loss rate if frames are lost in bursts."""
+    claims: Sequence[ClaimResult] = ()
+    """The verdict on each claim of `tolerate`."""
+    legs: int = 1
+    """1: the verdicts assume that both legs fail alike. The JSON has this key only if it is 2."""
+    late_baseline: Finding | None = None
+    """A fall without added faults after the end of the scenario, in which case no claim holds."""
+    complete: bool = True
+    """False if the time limit or Ctrl-C stopped the test. The results are then provisional."""
+
+    @property
+    def has_findings(self) -> bool:
+        """Whether any run failed, with or without added faults, apart from `other_findings`."""
+        return bool(
+            self.baseline
+            or self.late_baseline
+            or any(row.scenario for row in self.tolerance if row.is_basic)
+            or (self.loss and self.loss.finding)
+            or (self.search and self.search.findings)
+            or any(claim.finding for claim in self.claims)
+        )
+
+    @property
+    def tested_nothing(self) -> bool:
+        """Whether no run counts in the parts that `--strict` judges, e.g. because of rest."""
+        return not (
+            self.has_findings
+            or any(row.runs for row in self.tolerance if row.is_basic)
+            or (self.loss and self.loss.curve)
+            or (self.search and self.search.plans)
+            or self.claims
+        )
+
+    @property
+    def other_findings(self) -> int:
+        """The number of findings that `--strict` leaves out: motors, all links, flaps, bursts."""
+        rows = sum(row.scenario is not None for row in self.tolerance if not row.is_basic)
+        return rows + bool(self.bursts and self.bursts.finding)
+
+    @property
+    def claims_hold(self) -> bool:
+        """Whether claims were given, and a finished test confirmed all of them."""
+        return self.complete and {claim.status for claim in self.claims} == {"holds"}
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the result as plain JSON values."""
+        values: dict[str, Any] = to_json_types(self)
+        if self.legs == 1:
+            del values["legs"]
+            for row in values["tolerance"]:
+                del row["holder"]
+        return values | {"other_findings": self.other_findings}

@@ -1,0 +1,1 @@
+"""Trials: runs of fault plans, their worker pool and their budget."""

@@ -1,0 +1,93 @@
+"""The results of claims in words, shared by the terminal, the page and the JUnit file."""
+
+from decmesh.tolerance.plans.claims import KINDS, Unit
+from decmesh.tolerance.searches.claim_spaces import IMPAIRMENTS
+from decmesh.tolerance.searches.loss import CONFIDENCE, FAILURE_PROBABILITY
+from decmesh.tolerance.searches.results import ClaimResult, StressResult
+from decmesh.tolerance.views.result_text import duration, failure_kinds, percent
+from protocol.counts import counted
+
+SYMBOLS: dict[Unit, str] = {
+    "angle": "deg",
+    "rate": "deg/s",
+    "acceleration": "deg/s2",
+    "torque": "N m",
+    "torque rate": "N m/s",
+    "length": "m",
+    "speed": "m/s",
+    "force": "N",
+}
+
+
+def claim_result(claim: ClaimResult) -> str:
+    """Give the evidence for a claim's status."""
+    if (finding := claim.finding) is not None:
+        return f"{'; '.join(finding.faults)}: {failure_kinds(finding)}"
+    text = f"no failure in {counted(claim.runs, 'run')}"
+    opening = f"{text}, but" if claim.runs else "not tested, because"
+    needed = f"confirming it takes {counted(claim.runs_to_confirm, 'run')}"
+    if not claim.complete:
+        rest = f"; {needed}" if claim.runs < claim.runs_to_confirm else ""
+        return f"{opening} the test was stopped{rest}"
+    if not claim.runs_to_confirm and not claim.impossible:
+        return "not tested, because the scenario fails without added faults"
+    if claim.rested and claim.status == "unconfirmed":
+        total = counted(claim.runs + claim.rested, "run")
+        return f"the robot rested exactly in {claim.rested:,} of {total}; start it off balance"
+    if claim.impossible:
+        return f"{opening} the scenario leaves no time for {', '.join(claim.impossible)}"
+    if claim.status == "unconfirmed" and claim.runs >= claim.runs_to_confirm:
+        text += ", but the robot later falls without added faults"
+    elif claim.status == "unconfirmed":
+        text = f"{opening} {needed}"
+    else:
+        text += _coverage(claim)
+    return text
+
+
+def _coverage(claim: ClaimResult) -> str:
+    text = "" if claim.tested_limit is None else f" {_range(claim.kind, claim.tested_limit)}"
+    if claim.unrecovered:
+        text += f"; {claim.unrecovered:,} ended away from the fault-free motion"
+    elections = election_text(claim.failed_elections, claim.elections)
+    return f"{text}; {elections}" if elections else text
+
+
+def _range(kind: str, limit: float) -> str:
+    match unit := KINDS[kind]:
+        case "duration" | "time":
+            return f"up to {duration(limit)}"
+        case "probability":
+            return f"up to {100 * limit:.9g} %"
+        case "share":
+            return f"down to {100 * limit:.9g} %"
+    return f"up to {limit:g} {SYMBOLS[unit]}"
+
+
+def election_text(failed: int, elections: int) -> str:
+    """Give the share of failed elections; empty if there was no election."""
+    share = percent(failed / elections) if failed else "0"
+    return f"{share} of {counted(elections, 'election')} failed" if elections else ""
+
+
+def claims_summary(result: StressResult) -> str:
+    """Count the claims that hold, e.g. `1 of 2 claims confirmed`."""
+    held = sum(claim.status == "holds" for claim in result.claims)
+    return f"{held} of {counted(len(result.claims), 'claim')} confirmed"
+
+
+def claims_meaning(result: StressResult) -> list[str]:
+    """Return the lines that state the strength of the claims that hold."""
+    bound, confidence = percent(FAILURE_PROBABILITY), percent(CONFIDENCE)
+    meanings = {
+        True: f"a run at the limit fails with less than {bound} probability",
+        False: f"less than {bound} of each target's faults within the limit fail",
+    }
+    groups: dict[str, list[str]] = {}
+    for claim in result.claims:
+        if claim.status == "holds":
+            groups.setdefault(meanings[claim.kind in IMPAIRMENTS], []).append(claim.claim)
+    return [
+        f"{', '.join(claims)}: {meaning}, at {confidence} confidence."
+        for meaning, claims in groups.items()
+    ]

@@ -1,0 +1,185 @@
+"""The terminal output of a stress test, laid out for 80 columns."""
+
+from collections.abc import Iterator
+
+from rich.table import Table
+from rich.text import Text
+
+from decmesh.studies.tables import titled_table
+from decmesh.tolerance.searches.results import LossResult, SearchResult, StressResult, ToleranceRow
+from decmesh.tolerance.views import claim_text, result_text
+from protocol.counts import counted
+
+KINDS_WIDTH = 24
+"""Characters for the kinds of a failure. Further kinds are only counted; the page has them all."""
+NAME_AND_KINDS_WIDTH = 42
+"""Characters for a target and these kinds together, which long names take from the kinds."""
+TARGETS_SHOWN = 6
+"""Targets that are named in a line of untested fault types. The page has them all."""
+Part = Table | Text | str
+"""A table, a heading or a line."""
+
+
+def stress_output(result: StressResult) -> Iterator[Part]:
+    """Yield the whole output, with a blank line between its sections."""
+    runs = counted(result.runs, "run")
+    yield _heading(
+        f"Stress test of {result.scenario}: {runs}{', unfinished' * (not result.complete)}"
+    )
+    losses = result.loss, result.bursts
+    sections = [
+        _baseline(result),
+        _claims(result),
+        _failing_rows(result),
+        *_other_sections(result),
+        result_text.table_notes(result),
+        *(_loss(loss) for loss in losses if loss and (loss.curve or result.complete)),
+        _search(result.search, result) if result.search else (),
+        result_text.violations(result),
+        _untested(result),
+        (f"Note: {note}" for note in result.notes),
+        [result_text.ONE_LEG]
+        if result.legs == 1 and result.runs and result.baseline is None
+        else (),
+        _command(result),
+        () if result.complete else [result_text.UNFINISHED],
+    ]
+    for section in sections:
+        if parts := list(section):
+            yield ""
+            yield from parts
+
+
+def _heading(text: str) -> Text:
+    return Text(text, style="bold")
+
+
+def _baseline(result: StressResult) -> Iterator[Part]:
+    if result.baseline is not None:
+        yield _heading("The scenario fails without added faults, so no fault was tested:")
+        for message in result.baseline.messages:
+            yield f"  {message}"
+        yield f"Fails with: {result_text.failure_kinds(result.baseline)}"
+        yield "Correct the scenario or its requirements. --allow KIND accepts a warning."
+    if result.late_baseline is not None:
+        yield _heading("Without added faults, the robot falls after the end of the scenario:")
+        yield from (f"  {message}" for message in result.late_baseline.messages)
+
+
+def _claims(result: StressResult) -> Iterator[Part]:
+    if not result.claims:
+        return
+    yield _heading(claim_text.claims_summary(result))
+    width = max(len(claim.claim) for claim in result.claims)
+    status_width = max(len(claim.status) for claim in result.claims)
+    for claim in result.claims:
+        evidence = claim_text.claim_result(claim)
+        yield f"  {claim.claim:{width}}  {claim.status:{status_width}}  {evidence}"
+    yield from claim_text.claims_meaning(result)
+
+
+def _failing_rows(result: StressResult) -> Iterator[Part]:
+    rows = [row for row in result.tolerance if row.fails_at_s is not None]
+    if not rows:
+        return
+    table = _table("target", "fault", ">duration", ">start", "failure")
+    width = min(KINDS_WIDTH, NAME_AND_KINDS_WIDTH - max(len(row.target) for row in rows))
+    for row in rows:
+        assert row.fails_at_s is not None
+        times = result_text.duration(row.fails_at_s), f"{row.start_s:.9g} s"
+        period = f" {result_text.duration(row.period_s)}" if row.period_s else ""
+        fault = (row.sensor_fault or row.fault) + period
+        table.add_row(row.target, fault, *times, _kinds(row, width))
+    yield _heading("Shortest failing outages found, worst first")
+    yield table
+    for message in rows[0].messages[:1]:
+        yield f"Worst ({result_text.row_name(rows[0])}): {message}"
+
+
+def _kinds(row: ToleranceRow, width: int) -> str:
+    shown = len(row.kinds)
+    while shown > 1 and len(", ".join(row.kinds[:shown])) > width:
+        shown -= 1
+    more = len(row.kinds) - shown
+    return ", ".join(row.kinds[:shown]) + (f" +{more}" if more else "")
+
+
+def _other_sections(result: StressResult) -> list[Iterator[Part]]:
+    """Return the rows without a failure. The long names of two legs leave no room for sentences."""
+    if result.legs == 1:
+        return [_other_rows(result), _untested_rows(result)]
+    return [_passed_rows(result), _untested_rows(result)]
+
+
+def _passed_rows(result: StressResult) -> Iterator[Part]:
+    if rows := [row for row in result.tolerance if row.fails_at_s is None and row.runs]:
+        table = _table("target", "fault", ">up to", ">runs", ">coverage")
+        for row in rows:
+            table.add_row(row.target, row.fault, *result_text.extent_cells(row, result.longest_s))
+        yield _heading("No failing outage found")
+        yield table
+
+
+def _untested_rows(result: StressResult) -> Iterator[Part]:
+    if rows := [row for row in result.tolerance if row.fails_at_s is None and not row.runs]:
+        table = _table("target", "fault", "result")
+        for row in rows:
+            table.add_row(row.target, row.fault, result_text.row_result(row, result.longest_s))
+        yield _heading("Rows that were not tested")
+        yield table
+
+
+def _other_rows(result: StressResult) -> Iterator[Part]:
+    if rows := [row for row in result.tolerance if row.fails_at_s is None and row.runs]:
+        table = _table("target", "fault", "result")
+        for row in rows:
+            table.add_row(row.target, row.fault, result_text.row_result(row, result.longest_s))
+        yield _heading("No failing outage found")
+        yield table
+
+
+def _loss(loss: LossResult) -> Iterator[Part]:
+    table = _table(*(f">{name}" for name in result_text.LOSS_HEADER))
+    for point in loss.curve:
+        table.add_row(*result_text.loss_cells(point))
+    yield _heading(f"Failure probability with random {result_text.loss_name(loss)} on every link")
+    if loss.curve:
+        yield table
+    yield result_text.loss_result(loss)
+
+
+def _search(search: SearchResult, result: StressResult) -> Iterator[Part]:
+    yield _heading(f"Plans with {result_text.search_space(search, result.longest_s)}")
+    yield result_text.search_result(search)
+    yield from result_text.search_margin(search, result.legs)
+    for finding in search.findings:
+        yield ""
+        yield f"{finding.scenario.name}: {result_text.failure_kinds(finding)}"
+        for fault in finding.faults:
+            yield f"  {fault}"
+
+
+def _untested(result: StressResult) -> Iterator[Part]:
+    previous = None
+    for targets, faults, reason in result_text.untested_groups(result):
+        if reason != previous:
+            yield _heading(f"{result_text.UNTESTED} ({reason})")
+        previous, more = reason, len(targets) - TARGETS_SHOWN
+        names = ", ".join(targets[:TARGETS_SHOWN]) + (f" and {more} more" if more > 0 else "")
+        yield f"  {names}: {faults}"
+
+
+def _command(result: StressResult) -> Iterator[Part]:
+    if (file := result_text.first_finding(result)) is not None:
+        yield "Every finding is a scenario file. This runs the first one:"
+        yield f"  {result_text.run_command(file)}"
+        yield result_text.LIVE
+
+
+def _table(*headers: str) -> Table:
+    """Return an empty table. A header that starts with `>` is that of a right-aligned column."""
+    table = titled_table("")
+    for header in headers:
+        right = header.startswith(">")
+        table.add_column(header.lstrip(">"), justify="right" if right else "left", no_wrap=True)
+    return table

@@ -1,0 +1,121 @@
+"""The search for the shortest failing outage."""
+
+from random import Random
+
+import pytest
+
+from decmesh.tolerance.plans.faults import Target
+from decmesh.tolerance.plans.options import EARLY_SHARE, RUNS_PER_TARGET
+from decmesh.tolerance.plans.start_times import StartTimes
+from decmesh.tolerance.searches.outages import OutageSearch
+from decmesh.tolerance.trials.budget import Budget
+from tests.decmesh.tolerance.models import FAILED, PASSED, run_on
+
+TICKS, LONGEST = 10_000, 1000
+CUT = Target("cut", "knee-hip", (1, 2))
+IMU = Target("sensor", "hip.imu", (2,), ("off", "stuck", "garbage", "slow"))
+AT_REST = StartTimes(TICKS, [0.0], [])
+
+
+def search_on(model, *, target=CUT, times=AT_REST, runs=RUNS_PER_TARGET, seed=0):
+    search = OutageSearch(target, times, LONGEST, Budget(runs), seed)
+    requested = run_on(search.run(), lambda plan: model(plan.faults[0]))
+    assert len(requested) == len(set(requested)) <= runs
+    return search
+
+
+def overlap(fault, first, last):
+    return min(fault.end_tick, last) - max(fault.start_tick, first)
+
+
+def test_without_a_failure_the_whole_scenario_is_covered():
+    search = search_on(lambda _fault: False)
+    assert (search.shortest, search.coverage) == (None, 1.0)
+    assert len(search.budget.outcomes) == RUNS_PER_TARGET
+
+
+def test_a_small_budget_reports_its_gaps():
+    search = search_on(lambda _fault: False, runs=4)
+    assert 0.2 <= search.coverage <= 0.4
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_a_weak_moment_is_found_at_any_time(seed):
+    random = Random(seed)
+    first, needed = random.randrange(TICKS - 200), random.randint(1, 100)
+    width = needed + random.randint(0, 100)
+    search = search_on(lambda fault: overlap(fault, first, first + width) >= needed, seed=seed)
+    assert search.shortest.ticks == needed
+
+
+@pytest.mark.parametrize("weak_tick", [0, 1730, 4410, 6320, 9050])
+def test_the_worst_time_is_found_when_long_outages_fail_everywhere(weak_tick):
+    def model(fault):
+        needed = 300
+        if overlap(fault, weak_tick, weak_tick + 150) >= 20:
+            needed = max(weak_tick - fault.start_tick, 0) + 20
+        onset_tick = fault.start_tick + min(needed, 300) - 1
+        return FAILED._replace(onset_tick=onset_tick) if fault.ticks >= needed else PASSED
+
+    assert search_on(model).shortest.ticks == 20
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_a_short_outage_is_found_although_longer_ones_pass(seed):
+    search = search_on(lambda fault: 40 <= fault.ticks <= 150, seed=seed)
+    assert search.shortest.ticks == 40
+
+
+def test_the_worst_fault_type_of_a_sensor_is_found():
+    needed = {"off": 80, "stuck": 200, "garbage": 7, "slow": 2000}
+    shortest = search_on(lambda fault: fault.ticks >= needed[fault.value], target=IMU).shortest
+    assert (shortest.value, shortest.ticks) == ("garbage", 7)
+
+
+def test_the_search_ends_when_one_tick_fails():
+    search = search_on(lambda _fault: True)
+    assert search.shortest.ticks == 1
+    assert search.budget.left > 0
+
+
+def test_start_times_are_denser_at_motion_and_events():
+    times = StartTimes(TICKS, [1.0] * 20 + [0.0] * 180, [7000])
+    seconds = [times.quantile(i / 1000) // 1000 for i in range(1000)]
+    assert seconds.count(0) > 4 * seconds.count(4) > 0
+    assert seconds.count(7) > 3 * seconds.count(4)
+    assert set(seconds) == set(range(10))
+
+
+def test_the_same_seed_gives_the_same_runs():
+    def plans(seed):
+        return list(search_on(lambda fault: fault.ticks > 500, seed=seed).budget.outcomes)
+
+    assert plans(1) == plans(1) != plans(2)
+
+
+def failing_starts(shape, random):
+    """Return a tenth of the first 500 ticks."""
+    if shape == "scattered":
+        return set(random.sample(range(500), 50))
+    if shape == "periodic":
+        return set(range(random.randrange(10), 500, 10))
+    first = random.randrange(451)
+    return set(range(first, first + 50))
+
+
+@pytest.mark.parametrize("shape", ["window", "scattered", "periodic"])
+def test_a_tenth_of_the_early_starts_is_found_for_19_of_20_seeds(shape):
+    def is_found(seed):
+        starts = failing_starts(shape, Random(seed))
+        search = OutageSearch(CUT, AT_REST, LONGEST, Budget(4), seed)
+        for stage in (search.run(), search.search_early_starts(500, EARLY_SHARE)):
+            run_on(stage, lambda plan: plan.faults[0][1:3] in {(tick, LONGEST) for tick in starts})
+        assert len(search.budget.outcomes) <= 4 + EARLY_SHARE
+        return search.shortest is not None
+
+    assert sum(map(is_found, range(20))) >= (20 if shape == "window" else 19)
+
+
+def test_early_starts_cost_nothing_if_one_has_failed():
+    search = search_on(lambda fault: fault.ticks > 30)
+    assert not run_on(search.search_early_starts(500, EARLY_SHARE), lambda _plan: True)

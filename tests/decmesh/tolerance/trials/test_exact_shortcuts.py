@@ -1,0 +1,116 @@
+"""The shortcuts of a stress test give the same bits as the work that they avoid."""
+
+import json
+from multiprocessing.reduction import ForkingPickler
+from random import Random
+
+import numpy as np
+import pytest
+
+from decmesh.metrics.posture import chatter, lost_posture
+from decmesh.recording.trajectory import Simulation, simulated
+from decmesh.scenario.load import load
+from decmesh.scenario.reading import read_scenario
+from decmesh.tolerance.plans import subject as subjects
+from decmesh.tolerance.plans.faults import Fault, Plan, further_targets, outage_targets
+from decmesh.tolerance.trials import trial as trials
+from decmesh.tolerance.trials.runner import PlanRunner
+from decmesh.tolerance.trials.trial import TRIALS, Trial, run_trial
+from plant_server.body.mujoco_profiler import profiler_paused
+
+
+class InlineSweep:
+    """Runs trials in this process. They are pickled, and results pass through journal entries."""
+
+    complete = True
+
+    def __init__(self, *, continues):
+        self.continues, self.runs = continues, 0
+
+    def run(self, cases, on_result):
+        results = []
+        for trial in cases:
+            self.runs += 1
+            sent = ForkingPickler.loads(ForkingPickler.dumps(trial))
+            result = run_trial(sent if self.continues else sent._replace(continuation=None))
+            results.append(TRIALS.decode(trial, json.loads(json.dumps(TRIALS.encode(result)))))
+            assert results[-1] == result
+            on_result(trial, result)
+        return results
+
+
+def random_plans(subject, count):
+    random, scenario = Random(0), subject.scenario
+    targets = outage_targets(scenario) + further_targets(scenario, subject.longest_ticks)
+    plans = [Plan(loss=0.3, seed_offset=1)]
+    for target in random.choices(targets, k=count):
+        span = random.randrange(subject.ticks), random.choice([5, 40, 200])
+        plans.append(Plan((Fault(target, *span, *(target.sensor_faults or target.periods)[:1]),)))
+    return list(filter(subject.permits, plans))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "count"), [("paper", 25), ("hardware", 8), ("biped", 4)])
+def test_shortcuts_keep_every_outcome(name, count, monkeypatch):
+    if name == "biped":
+        pytest.importorskip("mujoco")
+    monkeypatch.setattr(subjects, "TAIL_S", 0.4)
+    monkeypatch.setattr(subjects, "FOLLOW_UP_S", 0.3)
+    source = read_scenario(name)
+    source.tree["run"]["duration_s"] = 1.207
+    subject = subjects.Subject(source, 0.2)
+    plans = random_plans(subject, count)
+
+    def outcomes(sweep):
+        runner, failures = PlanRunner(subject, sweep, (), lambda: None), {}
+        runner.run_fault_free()
+        runner.late_fall()
+        results = dict(zip(plans, runner.run(plans, failures.__setitem__), strict=True))
+        assert failures == {plan: result for plan, result in results.items() if result.failed}
+        return results
+
+    fast, plain = InlineSweep(continues=True), InlineSweep(continues=False)
+    found = outcomes(fast)
+    monkeypatch.setattr(lost_posture, "KEPT_SAMPLES_MAX", 0)
+    monkeypatch.setattr(chatter, "GROUP_EXTREMES", 1)
+    monkeypatch.setattr(trials, "Simulation", lambda scenario, **_: Simulation(scenario))
+    assert found == outcomes(plain)
+    assert (fast.runs < plain.runs) == (subject.scenario.bus is None)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("substeps", [1, 2])
+def test_shortcuts_keep_the_motion_of_a_free_foot(substeps, monkeypatch):
+    model = pytest.importorskip("plant_server.body.mujoco_model").MujocoModel
+    events = (
+        "event=[{at_s=0.1, do='unplug', joint='knee', duration_s=0.1},"
+        " {at_s=0.3, do='push', segment='trunk', force_n=400, duration_s=0.2}]"
+    )
+    settings = ["run.engine=mujoco", "run.duration_s=0.8", f"run.substeps={substeps}", events]
+    scenario = load("paper", settings)
+    simulation = Simulation(scenario)
+    with profiler_paused():
+        reused = simulation.finish()
+    monkeypatch.setattr(model, "_state", lambda _model: object())
+    plain = simulated(scenario)
+    assert reused.state_sha256 == plain.state_sha256
+    assert reused.foot.tobytes() == plain.foot.tobytes()
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_screening_keeps_the_turning_points(seed, monkeypatch):
+    values = np.random.default_rng(seed).integers(-1, 2, 5000).cumsum().astype(float)
+    screened = chatter.turning_points(values, seed + 1.0)
+    monkeypatch.setattr(chatter, "GROUP_EXTREMES", 1)
+    assert len(screened[0])
+    np.testing.assert_array_equal(screened, chatter.turning_points(values, seed + 1.0))
+
+
+def test_a_trial_counts_its_elections():
+    cut = "event=[{at_s=0, do='cut', link='knee-hip'}]"
+    healthy, split = (
+        run_trial(Trial(load("paper", ["run.duration_s=0.3", *events]), Plan()))
+        for events in ([], [cut])
+    )
+    assert healthy.failed_elections == 0
+    assert split.failed_elections == split.elections == healthy.elections > 0
