@@ -1,9 +1,12 @@
 """Control commands with real processes: while paused, and while the robot ends."""
 
+from contextlib import ExitStack
+
 import pytest
 import zenoh
 
 from decmesh.launch.control_client import ControlClient, LiveError, find_rig
+from decmesh.launch.rigs import claim_ports
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import LinkRepair
 from tests.commands import decmesh
@@ -49,12 +52,18 @@ def test_in_realtime_a_plug_waits_for_the_previous_process_to_end(tmp_path):
         run.kill()
 
 
-def test_a_client_reports_a_robot_that_ends_before_or_after_it_connects(tmp_path, monkeypatch):
+@pytest.mark.parametrize("replaced", [False, True])
+def test_a_client_reports_a_robot_that_ends_before_or_after_it_connects(
+    replaced, tmp_path, monkeypatch
+):
     run, connect = Launched(tmp_path / "run", *SLOWLY), zenoh.open
+    next_run = ExitStack()
 
     def connect_after_the_end(config):
         run.launcher.terminate()
         run.launcher.wait(TIMEOUT_S)
+        if replaced:
+            next_run.enter_context(claim_ports(rig, tmp_path / "next", name="next"))
         return connect(config)
 
     try:
@@ -71,6 +80,7 @@ def test_a_client_reports_a_robot_that_ends_before_or_after_it_connects(tmp_path
                     request()
                 assert caught.value.code == ExitCode.PEER_LOST
     finally:
+        next_run.close()
         run.kill()
 
 

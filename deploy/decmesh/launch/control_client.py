@@ -173,6 +173,9 @@ class ControlClient:
                 raise self._gone() from error
             line = f"cannot connect to the plant at {rig.endpoint(0)}: {one_line(str(error))}"
             raise LiveError(ExitCode.NO_NETWORK, line) from error
+        if self._deregistered():  # The next robot may have taken the ports and made a new secret.
+            self.__exit__()
+            raise self._gone()
 
     def __enter__(self) -> Self:
         return self
