@@ -331,6 +331,24 @@ def test_user_text_is_escaped_in_one_place_per_output(pattern: str, allowed: set
     assert users == allowed
 
 
+def test_checks_read_typed_faults_and_not_the_texts_of_the_timeline() -> None:
+    """A check that reads a label or a lane would change its result with their wording."""
+    parts = "metrics", "evaluation", "tolerance", "acceptance", "tuning", "studies"
+    texts = {"lane", "target_text", "effect_text", "Span", "SpanKind", "timeline"}
+    users = {
+        _name(path)
+        for path in _files(*(f"deploy/decmesh/{part}" for part in parts))
+        for name in _external_names(path)
+        if name.rpartition(".")[2] in texts
+        or re.fullmatch(r"span\.label|(run|analysis|metrics)\.spans", name)
+    }
+    assert users == {
+        "deploy/decmesh/metrics/injected/event_timeline.py",
+        "deploy/decmesh/metrics/injected/faults.py",
+        "deploy/decmesh/metrics/run_metrics.py",
+    }
+
+
 def test_children_are_started_by_module_command() -> None:
     """A plain `python -m` would import a user's `protocol.py` from the working directory."""
     users = [path for path in _files(*PRODUCT) if 'sys.executable, "-m"' in path.read_text("utf-8")]

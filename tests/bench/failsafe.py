@@ -12,7 +12,7 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.injected.faults import faults
+from decmesh.metrics.injected.ledger import faults_in_range
 from decmesh.metrics.posture.foot_margin import cop_m
 from decmesh.plots.fault_marks import COLOUR, SHADE
 from decmesh.plots.figures import STYLE, WIDTH_IN
@@ -62,7 +62,7 @@ def draw_figure(runs: dict[str, Trajectory], path: Path) -> None:
     trunk, foot, states = figure.subplots(3, sharex=True, height_ratios=(3, 2, 1.2))
     for mode, run in runs.items():
         draw_motion(trunk, foot, mode, run)
-    for fault in faults(survivor):
+    for fault in faults_in_range(survivor):
         start_s, end_s = fault.first_tick * survivor.tick_s, fault.end_tick * survivor.tick_s
         for axes in (trunk, foot):
             axes.axvspan(start_s, end_s, color=SHADE, linewidth=0, zorder=-1)

@@ -13,7 +13,7 @@ from matplotlib.figure import Figure, SubFigure
 from matplotlib.patches import FancyArrowPatch
 from PIL import Image
 
-from decmesh.metrics.injected.faults import faults
+from decmesh.metrics.injected.ledger import faults_in_range
 from decmesh.plots.drawing import INK, board_colour
 from decmesh.plots.fault_marks import SHADE
 from decmesh.plots.figures import STYLE, WIDTH_IN
@@ -58,7 +58,7 @@ def draw_robot(panel: SubFigure, name: str) -> Axes:
         motion.plot(run.times_s, cut_deg[:, i], color=colour, linewidth=1.6, label=segment)
     dashed = motion.plot(intact.times_s, intact_deg, "--", color=INK, linewidth=0.6)
     dashed[0].set_label("without the cut")
-    for fault in faults(run):
+    for fault in faults_in_range(run):
         span_s = fault.first_tick * run.tick_s, fault.end_tick * run.tick_s
         motion.axvspan(*span_s, color=SHADE, linewidth=0, zorder=-1)
     motion.set(xlim=(0.0, SHOWN_S), ylim=SHOWN_DEG, xlabel="Time (s)", ylabel="Segment angle (°)")

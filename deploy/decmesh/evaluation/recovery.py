@@ -12,6 +12,7 @@ import numpy as np
 
 from decmesh.evaluation.stance import STANCE_TOLERANCES, stance_states
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.injected.obstacles import INCIDENTAL
 from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import RunVerdict
@@ -33,8 +34,7 @@ REMAINING_RAD = radians(5.0)
 
 def trial_warnings(analysis: RunAnalysis) -> list[RunVerdict]:
     """Return the warnings of a run, except those about faults that the search placed in vain."""
-    incidental = analysis.ledger.incidental_messages
-    return [warning for warning in analysis.verdicts if warning.message not in incidental]
+    return analysis.verdicts_except(INCIDENTAL)
 
 
 def can_end_early(scenario: Scenario) -> bool:

@@ -27,7 +27,7 @@ from decmesh.live.view import (
     motor_note,
 )
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.injected.event_timeline import link_faults
+from decmesh.metrics.injected.faults import FaultKind, link_faults
 from decmesh.metrics.injected.motor_faults import motor_intervals
 from decmesh.metrics.network.link_counts import missed_share
 from decmesh.plots.decimation import (
@@ -233,9 +233,11 @@ class RecordedRun:
         tick = run.start_tick + row
         state = int(run.state[row, board])
         notes = [
-            f"{span.label}"
-            for span in self.analysis.spans
-            if span.lane == f"{joint} sensors" and span.first_tick <= tick < span.end_tick
+            fault.effect_text
+            for fault in self.analysis.ledger.intervals
+            if fault.kind is FaultKind.SENSOR
+            and fault.joint == joint
+            and fault.first_tick <= tick < fault.end_tick
         ]
         notes += [
             motor_note(command.fault, float(run.asked_nm[row, board]) if state else None)

@@ -4,13 +4,15 @@ Create one `RunAnalysis` per run and pass it on. Construction costs nothing, and
 computes only the results that it depends on. Callers share the results and must not modify them.
 """
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
 import msgspec
 
+from decmesh.metrics.injected.lost_events import LostEvent
+from decmesh.metrics.injected.obstacles import Obstacle
 from decmesh.metrics.judging.follow_up import (
     FACT,
     FOLLOW_UP_S,
@@ -33,7 +35,7 @@ from decmesh.metrics.judging.late_faults import late_reason, obstacle_reason
 from decmesh.metrics.judging.reasons import run_reasons
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import leader_wait_s, requirement_results
-from decmesh.metrics.judging.verdicts import verdicts
+from decmesh.metrics.judging.verdicts import lost_events, verdicts
 from decmesh.metrics.measures import measure
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.metrics.summary import Summary, summary
@@ -139,19 +141,28 @@ class RunAnalysis(RunMetrics):
         return verdicts(self)
 
     @cached_property
-    def _own_verdicts(self) -> list[RunVerdict]:
-        """The warnings about the run itself that its follow-up leaves valid."""
-        withdrawn = set(self.follow_up.withdrawn if self.follow_up else ())
-        return [each for each in self._observed_verdicts if each.message not in withdrawn]
+    def _lost_events(self) -> list[LostEvent]:
+        """The events without effect, except for the faults that acted in the follow-up."""
+        follow_up = self.follow_up or FollowUp(0.0)
+        return [lost for lost in lost_events(self) if not follow_up.withdraws(lost)]
 
     @cached_property
     def verdicts(self) -> list[RunVerdict]:
         """All warnings; empty for a healthy run. Those of a leg are the whole robot's."""
+        return self.verdicts_except(())
+
+    def verdicts_except(self, obstacles: Collection[Obstacle]) -> list[RunVerdict]:
+        """Return all warnings, except those about events that met one of some obstacles."""
         if isinstance(self.whole, RunAnalysis):
-            return self.whole.verdicts
-        if (late := self.late_reason) is None or late.kind is None:
-            return self._own_verdicts
-        return [*self._own_verdicts, RunVerdict(late.kind, late.message, late.subject)]
+            return self.whole.verdicts_except(obstacles)
+        found = self._observed_verdicts + [
+            RunVerdict(VerdictKind.LOST_EVENT.value, lost.message, lost.joint)
+            for lost in self._lost_events
+            if lost.obstacle not in obstacles
+        ]
+        if (late := self.late_reason) is not None and late.kind is not None:
+            found.append(RunVerdict(late.kind, late.message, late.subject))
+        return found
 
     @cached_property
     def requirements(self) -> list[RequirementResult]:
@@ -172,7 +183,7 @@ class RunAnalysis(RunMetrics):
         """The reasons why the run might not pass. Those of a leg are the whole robot's."""
         if isinstance(self.whole, RunAnalysis):
             return self.whole.judgement
-        reasons = run_reasons(self, self._own_verdicts, self.requirements)
+        reasons = run_reasons(self, self._observed_verdicts, self._lost_events, self.requirements)
         return judge(self.ending, [*reasons, *filter(None, [self.late_reason])])
 
     @property

@@ -15,7 +15,7 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Rectangle
 from matplotlib.ticker import MaxNLocator
 
-from decmesh.metrics.injected.faults import faults
+from decmesh.metrics.injected.ledger import faults_in_range
 from decmesh.plots.decimation import min_max
 from decmesh.plots.drawing import (
     INK,
@@ -163,7 +163,7 @@ def _draw_angles(axes: Axes, motion: BipedMotion) -> None:
         handletextpad=0.4,
         fontsize=6.0,
     )
-    marked = faults(motion.run)
+    marked = faults_in_range(motion.run)
     mark_faults(axes, motion.run, marked, label_rows(marked))
 
 

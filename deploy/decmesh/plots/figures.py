@@ -23,7 +23,7 @@ from matplotlib.ticker import LogFormatter, LogFormatterMathtext, MaxNLocator
 from decmesh.atomic_file import atomic_file
 from decmesh.launch.forks import map_in_forks
 from decmesh.launch.machine import usable_cores
-from decmesh.metrics.injected.faults import faults
+from decmesh.metrics.injected.ledger import faults_in_range
 from decmesh.metrics.posture.indices import finite_orientations, samples
 from decmesh.plots import drawing
 from decmesh.plots.decimation import (
@@ -196,7 +196,7 @@ def _motion(run: Trajectory) -> Motion:
         measure_body(*sampled, com_m),
         joints_m,
         soles_m,
-        faults(run),
+        faults_in_range(run),
     )
 
 

@@ -3,7 +3,8 @@
 from dataclasses import replace
 
 from decmesh.metrics.failsafe import failsafe_summary, fallback_lines, state_lines
-from decmesh.metrics.injected.faults import fault_list, faults
+from decmesh.metrics.injected.faults import fault_list
+from decmesh.metrics.injected.ledger import faults_in_range
 from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.judging.verdict_text import main_reason, warning_lines
 from decmesh.metrics.network.redundancy import lost_redundancy, redundancy_lines
@@ -45,7 +46,7 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
         warnings=list(warning_lines(analysis.verdicts)),
         headlines=_headlines(run),
         requirements=analysis.requirements,
-        faults=fault_list(trajectory, faults(trajectory), FAULTS_MAX),
+        faults=fault_list(trajectory, faults_in_range(trajectory), FAULTS_MAX),
         degraded="; ".join(state_lines(failsafe)),
         notes=[*fallback_lines(failsafe), *redundancy_lines(lost_redundancy(trajectory))],
         two_legs=run.two_legs,

@@ -8,13 +8,8 @@ from collections.abc import Iterator
 from math import inf
 from typing import NamedTuple
 
-from decmesh.metrics.injected.event_timeline import (
-    SpanKind,
-    commanded_spans,
-    motor_spans,
-    sensor_spans,
-)
-from decmesh.metrics.injected.faults import Fault, faults
+from decmesh.metrics.injected.faults import Fault, FaultKind
+from decmesh.metrics.injected.ledger import faults_in_range
 from decmesh.metrics.network.heals import HealTiming
 from decmesh.metrics.network.plugs import PlugTiming
 from decmesh.metrics.summary import Summary
@@ -22,7 +17,8 @@ from decmesh.recording.trajectory import Trajectory
 from protocol.robot.biped import CHAIN_JOINTS
 
 SHOWN_MAX = 8
-DISTURBANCES = SpanKind.PUSH, SpanKind.SUPPORT
+DISTURBANCES = FaultKind.PUSH, FaultKind.SUPPORT
+LINK_FAULTS = FaultKind.CUT, FaultKind.LINK
 
 
 class _Row(NamedTuple):
@@ -46,7 +42,7 @@ def fault_rows(
 
 
 def _rows(summary: Summary, run: Trajectory, *, has_elections: bool) -> Iterator[_Row]:
-    remaining = faults(run)
+    remaining = faults_in_range(run)
     for plug in (PlugTiming(**entry) for entry in summary["plugs"]):
         outage = next((fault for fault in remaining if _is_ended_by(fault, plug)), None)
         if outage is not None:
@@ -57,18 +53,15 @@ def _rows(summary: Summary, run: Trajectory, *, has_elections: bool) -> Iterator
 
 def _other_rows(run: Trajectory, listed: list[Fault], heals: list[Summary]) -> Iterator[_Row]:
     """Yield the faults that no plug ended, and the heals that ended none of the faults."""
-    spans = commanded_spans(run)
-    disturbances = {Fault.of(span) for span in spans if span.kind in DISTURBANCES}
-    of_parts = {Fault.of(span) for span in (*sensor_spans(run), *motor_spans(run))}
-    of_links = {Fault.of(span) for span in spans} - disturbances - of_parts
     timings = {entry["tick"]: HealTiming(**entry) for entry in heals}
     for fault in listed:
         text = fault.describe(run)
-        if fault in of_links and (heal := timings.get(fault.end_tick)):
+        if fault.kind in LINK_FAULTS and (heal := timings.get(fault.end_tick)):
             yield _recovery_row(fault.first_tick, "Heal", text, heal.correct_election_s)
         else:
-            yield _Row(fault.first_tick, "Disturbance" if fault in disturbances else "Fault", text)
-    for tick in timings.keys() - {fault.end_tick for fault in listed if fault in of_links}:
+            label = "Disturbance" if fault.kind in DISTURBANCES else "Fault"
+            yield _Row(fault.first_tick, label, text)
+    for tick in timings.keys() - {fault.end_tick for fault in listed if fault.kind in LINK_FAULTS}:
         links, _, time_s = timings[tick]
         subject = f"{', '.join(links) or 'all links'} at {tick * run.tick_s:.10g} s"
         yield _recovery_row(tick, "Heal", subject, time_s)

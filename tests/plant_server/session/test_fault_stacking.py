@@ -11,7 +11,7 @@ import pytest
 from msgspec.structs import replace
 
 import decmesh
-from decmesh.metrics.injected.event_timeline import motor_spans, sensor_spans
+from decmesh.metrics.injected.faults import motor_faults, sensor_faults
 from decmesh.metrics.injected.obstacles import MASKS
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.trajectory import simulated
@@ -180,7 +180,9 @@ def test_stacked_faults_run_natively_replay_and_are_saved(seed, tmp_path):
 
     for tick in range(TICKS):
         labels = [
-            span.label for span in sensor_spans(run) if span.first_tick <= tick < span.end_tick
+            each.effect_text
+            for each in sensor_faults(run)
+            if each.first_tick <= tick < each.end_tick
         ]
         shown = [
             label.partition(" of ")[0].split()[-1]
@@ -188,8 +190,7 @@ def test_stacked_faults_run_natively_replay_and_are_saved(seed, tmp_path):
             if "imu" in label or "all" in label
         ]
         assert shown == [kind for kind in [expected(faults, "imu", tick, None)] if kind]
-        motors = [span for span in motor_spans(run) if span.first_tick <= tick < span.end_tick]
-        shown = [span.label.split()[0] for span in motors]
+        shown = [each.mode for each in motor_faults(run) if each.first_tick <= tick < each.end_tick]
         assert shown == [kind for kind in [expected(faults, MOTOR, tick, None)] if kind]
 
 

@@ -1,41 +1,102 @@
-"""The faults and disturbances of a run.
+"""The intervals in which faults and disturbances were active, each with its kind and its target.
 
-Consequences of a fault, such as a partition, are not listed.
+The ledger lists them, and the timeline draws them. A check selects them by their typed fields,
+never by their texts. Consequences of a fault, such as a partition, are not listed.
 """
 
-from collections.abc import Iterator, Sequence
-from typing import NamedTuple, Self
+from collections.abc import Callable, Iterator, Sequence
+from enum import StrEnum
+from itertools import groupby
+from math import ceil, degrees
+from typing import NamedTuple
 
-from decmesh.metrics.injected.event_timeline import (
-    Span,
-    SpanKind,
-    commanded_spans,
-    motor_lane,
-    sensor_lane,
-)
 from decmesh.metrics.injected.history import fault_history
+from decmesh.metrics.injected.motor_faults import motor_intervals
 from decmesh.recording.trajectory import Trajectory
-from protocol.robot.events import PERFECT, LinkParameters
+from protocol.robot.body_changes import Refit
+from protocol.robot.event_text import (
+    ALL_LINKS,
+    EventFormatter,
+    Pair,
+    describe_link_faults,
+    describe_motor_fault,
+    describe_sensor_fault,
+    link_lanes,
+)
+from protocol.robot.events import (
+    PERFECT,
+    Disturbance,
+    LinkParameters,
+    Push,
+    ReferenceChange,
+    SensorFault,
+    SupportCommand,
+    Tilt,
+    Wrench,
+)
+from protocol.robot.link_traces import TRACE
+from protocol.robot.modules import PLACEHOLDER
+from protocol.robot.sensors import ALL
+from protocol.robot.structure import all_pairs
 
 CAUSES_MAX = 3
 DEAD = PERFECT._replace(cut=1.0)
 DEPARTURES = {"unplugged": "unplugged", "died": "died", "silent": "timed out"}
+HELD_MIN = 1e-9
+"""A stimulus that ends closer to zero has returned, apart from rounding errors."""
+LinkFilter = Callable[[LinkParameters], LinkParameters]
+"""A function that keeps the parameters of interest, and resets the others."""
+
+
+class FaultKind(StrEnum):
+    """The kind of a fault or disturbance."""
+
+    CUT = "cut"
+    LINK = "link"
+    """Any other link fault, such as loss or delay."""
+    SENSOR = "sensor"
+    MOTOR = "motor"
+    OUTAGE = "outage"
+    PUSH = "push"
+    """A push, or another force or torque."""
+    SUPPORT = "support"
+    CHANGE = "change"
+    """A new reference or mass. Its interval has zero length."""
+    OBSERVED = "observed"
+    """A problem that no command injected, such as an overloaded bus."""
 
 
 class Fault(NamedTuple):
-    """A link, sensor or motor fault, a board outage, a push or a support motion."""
+    """The ticks in which a fault or a disturbance was active."""
 
     first_tick: int
     end_tick: int
-    name: str
-    """A short description, e.g. `knee unplugged`."""
-    absent_joint: str | None = None
-    """The joint that had no board; None for other faults."""
+    target_text: str
+    """For example `knee sensors`."""
+    effect_text: str = ""
+    """For example `imu stuck`."""
+    kind: FaultKind = FaultKind.OBSERVED
+    joint: str | None = None
+    """The joint of a sensor fault, a motor fault or an outage."""
+    mode: str | None = None
+    """The failure mode of a sensor or a motor, such as `drift`."""
+    is_lasting_change: bool = False
+    """Whether it stays after its interval: a reference, a mass, or a force or tilt that is held."""
+    is_trace: bool = False
+    """Whether it is the loss and delay of a link trace."""
 
-    @classmethod
-    def of(cls, span: Span) -> Self:
-        """Create the fault of a commanded span."""
-        return cls(span.first_tick, span.end_tick, _name(span))
+    @property
+    def name(self) -> str:
+        """A short description, e.g. `knee unplugged`."""
+        if self.kind is FaultKind.PUSH:
+            return f"push on {self.effect_text}"
+        separator = " " if self.kind in (FaultKind.CUT, FaultKind.OUTAGE) else ": "
+        return separator.join(filter(None, [self.target_text, self.effect_text]))
+
+    @property
+    def absent_joint(self) -> str | None:
+        """The joint that had no board; None for other faults."""
+        return self.joint if self.kind is FaultKind.OUTAGE else None
 
     def describe(self, run: Trajectory) -> str:
         """Return the name with its time interval."""
@@ -45,34 +106,12 @@ class Fault(NamedTuple):
         return f"{self.name} (from {start if self.first_tick else 'the start'})"
 
 
-def faults(run: Trajectory) -> list[Fault]:
-    """Return the faults that overlap the time range, in order of their start."""
-    spans = commanded_spans(run)
-    commanded = (Fault.of(span) for span in spans if span.kind is not SpanKind.MOMENT)
-    found = [fault for fault in (*commanded, *outages(run)) if fault.end_tick > run.start_tick]
-    return sorted(found, key=lambda fault: fault.first_tick)
+class FaultyLinks(NamedTuple):
+    """A link fault, with its directed links and its parameters."""
 
-
-def dead_or_perfect(link: LinkParameters) -> LinkParameters:
-    """Reduce the parameters of a link to whether it loses every frame."""
-    endless_burst = link.burst_start > 0.0 and link.burst_end == 0.0 and link.burst_loss == 1.0
-    return DEAD if endless_burst or 1.0 in (link.cut, link.loss, link.corrupt) else PERFECT
-
-
-def part_faults(
-    run: Trajectory, joints: Sequence[str], from_s: float, until_s: float | None
-) -> str:
-    """Return a clause that names the motor and sensor faults of some joints in a time, or ""."""
-    lanes = {lane(joint) for joint in joints for lane in (motor_lane, sensor_lane)}
-    until_tick = run.end_tick if until_s is None else until_s / run.tick_s
-    found = [
-        Fault.of(span)
-        for span in commanded_spans(run)
-        if span.lane in lanes
-        and span.first_tick < until_tick
-        and span.end_tick > from_s / run.tick_s
-    ]
-    return f"; during {fault_list(run, found, CAUSES_MAX)}" if found else ""
+    fault: Fault
+    pairs: tuple[Pair, ...]
+    parameters: LinkParameters
 
 
 def fault_list(run: Trajectory, listed: Sequence[Fault], limit: int) -> str:
@@ -81,14 +120,146 @@ def fault_list(run: Trajectory, listed: Sequence[Fault], limit: int) -> str:
     return ", ".join(fault.describe(run) for fault in listed[:limit]) + others
 
 
-def _name(span: Span) -> str:
-    if span.kind is SpanKind.PUSH:
-        return f"push on {span.label}"
-    return f"{span.lane}{' ' if span.kind is SpanKind.CUT else ': '}{span.label}"
+def part_faults(
+    run: Trajectory, joints: Sequence[str], from_s: float, until_s: float | None
+) -> str:
+    """Return a clause that names the motor and sensor faults of some joints in a time, or ""."""
+    until_tick = run.end_tick if until_s is None else until_s / run.tick_s
+    found = [
+        fault
+        for fault in (*sensor_faults(run), *motor_faults(run))
+        if fault.joint in joints
+        and fault.first_tick < until_tick
+        and fault.end_tick > from_s / run.tick_s
+    ]
+    return f"; during {fault_list(run, found, CAUSES_MAX)}" if found else ""
+
+
+def dead_or_perfect(link: LinkParameters) -> LinkParameters:
+    """Reduce the parameters of a link to whether it loses every frame."""
+    endless_burst = link.burst_start > 0.0 and link.burst_end == 0.0 and link.burst_loss == 1.0
+    return DEAD if endless_burst or 1.0 in (link.cut, link.loss, link.corrupt) else PERFECT
+
+
+def network_faults(run: Trajectory, select: LinkFilter = lambda link: link) -> list[Fault]:
+    """Return the faults of all links. A trace has one interval from each outage to the next."""
+    traces, found = fault_history(run).links.traces, list[Fault]()
+    for fault, pairs, link in faulty_links(run, select):
+        if not (link.loss < 1.0 and traces.pairs.issuperset(pairs) and traces.is_measured(link)):
+            found.append(fault)
+            continue
+        last = found[-1] if found else fault
+        is_adjacent = (last.target_text, last.end_tick) == (fault.target_text, fault.first_tick)
+        first_tick = (found.pop() if last.is_trace and is_adjacent else fault).first_tick
+        found.append(fault._replace(first_tick=first_tick, effect_text=TRACE, is_trace=True))
+    return found
+
+
+def faulty_links(run: Trajectory, select: LinkFilter) -> Iterator[FaultyLinks]:
+    """Yield the link faults, combining links that have the same faults at the same time."""
+    joints = run.scenario.joints
+    pairs_by_fault: dict[tuple[int, int, LinkParameters], list[Pair]] = {}
+    pairs = list(all_pairs(run.scenario.adjacency))
+    for pair in pairs:
+        for interval in link_faults(run, pair, select):
+            pairs_by_fault.setdefault(interval, []).append(pair)
+    rows = []
+    for (first, end, parameters), faulty in pairs_by_fault.items():
+        kind = FaultKind.CUT if parameters.cut else FaultKind.LINK
+        effect = describe_link_faults(parameters._asdict(), run.tick_s)
+        names = {ALL_LINKS: -1} if faulty == pairs else link_lanes(faulty, joints)
+        by_name: dict[str, list[Pair]] = {}
+        for pair in () if faulty == pairs else faulty:
+            (name,) = link_lanes([each for each in (pair, pair[::-1]) if each in faulty], joints)
+            by_name.setdefault(name, []).append(pair)
+        for name, order in names.items():
+            fault = Fault(first, end, name, effect, kind)
+            named = tuple(faulty if order < 0 else by_name[name])
+            rows.append((order, name, FaultyLinks(fault, named, parameters)))
+    yield from (links for _order, _name, links in sorted(rows))
+
+
+def link_faults(
+    run: Trajectory, pair: Pair, select: LinkFilter = lambda link: link
+) -> Iterator[tuple[int, int, LinkParameters]]:
+    """Yield the first tick, end tick and parameters of each faulty interval of a directed link."""
+    states = fault_history(run).links.states(pair)
+    for parameters, group in groupby(states, key=lambda state: select(state[2])):
+        alike = list(group)
+        first, end = alike[0][0], min(alike[-1][1], run.end_tick)
+        if parameters != PERFECT and first < end:
+            yield first, end, parameters
+
+
+def sensor_faults(run: Trajectory) -> list[Fault]:
+    """Return the sensor faults, each for the times in which it applied."""
+    found = (
+        Fault(
+            first,
+            min(end, run.end_tick),
+            f"{run.joints[board]} sensors",
+            _sensor_text(fault.command, names, len(run.scenario.sensor_names(board))),
+            FaultKind.SENSOR,
+            run.joints[board],
+            fault.command.fault,
+        )
+        for board, sensors in enumerate(fault_history(run).sensors)
+        for fault in sensors.faults
+        for (first, end), names in fault.selections
+        if first < run.end_tick
+    )
+    return sorted(found, key=lambda fault: (fault.first_tick, fault.end_tick))
+
+
+def _sensor_text(command: SensorFault, sensors: tuple[str, ...], count: int) -> str:
+    all_sensors = command.sensor == ALL and len(sensors) == count
+    names = "all sensors" if all_sensors else ", ".join(sorted(sensors))
+    return f"{names} {describe_sensor_fault(command)}"
+
+
+def motor_faults(run: Trajectory) -> Iterator[Fault]:
+    """Yield the motor faults, each for the times in which it applied."""
+    for board, joint in enumerate(run.joints):
+        for first, end, command in motor_intervals(run, board):
+            effect = describe_motor_fault(command)
+            yield Fault(first, end, f"{joint} motor", effect, FaultKind.MOTOR, joint, command.fault)
 
 
 def outages(run: Trajectory) -> Iterator[Fault]:
     """Yield each interval without a board. Unplugging a socket only detaches its module."""
-    for first_tick, end_tick, board, why in fault_history(run).outages:
+    for first, end, board, why in fault_history(run).outages:
         joint = run.joints[board]
-        yield Fault(first_tick, min(end_tick, run.end_tick), f"{joint} {DEPARTURES[why]}", joint)
+        yield Fault(first, min(end, run.end_tick), joint, DEPARTURES[why], FaultKind.OUTAGE, joint)
+
+
+def disturbances(run: Trajectory) -> Iterator[Fault]:
+    """Yield the pushes, the motions of the support, and the changes of references and masses."""
+    formatter = EventFormatter.from_scenario(run.scenario)
+    for tick, event in run.events:
+        if isinstance(event, Disturbance | SupportCommand):
+            end = min(tick + _duration_ticks(event, run.tick_s), run.end_tick)
+            if isinstance(event, SupportCommand):
+                target, effect, kind = "support", formatter.support_motion(event), FaultKind.SUPPORT
+            else:
+                target, effect, kind = "pushed", formatter.label(event), FaultKind.PUSH
+            first = min(max(tick, 0), end)
+            yield Fault(first, end, target, effect, kind, is_lasting_change=_is_held(event))
+        elif isinstance(event, ReferenceChange):
+            effect = f"{formatter.joints[event.board]} {degrees(event.reference_rad):.9g}°"
+            yield Fault(tick, tick, "reference", effect, FaultKind.CHANGE, is_lasting_change=True)
+        elif isinstance(event, Refit):
+            mass = "detached" if event.spec == PLACEHOLDER else f"{event.mass_kg:.4g} kg"
+            effect = f"{formatter.segments[event.link]} {mass}"
+            yield Fault(tick, tick, "mass", effect, FaultKind.CHANGE, is_lasting_change=True)
+
+
+def _is_held(event: Disturbance | SupportCommand) -> bool:
+    if not isinstance(event, Wrench | Tilt):
+        return False
+    return abs(event.stimulus.at(event.stimulus.duration_s + 1.0).value) > HELD_MIN
+
+
+def _duration_ticks(event: Disturbance | SupportCommand, tick_s: float) -> int:
+    if isinstance(event, Push):
+        return event.ticks
+    return ceil(event.stimulus.duration_s / tick_s)

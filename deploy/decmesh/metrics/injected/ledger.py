@@ -1,56 +1,54 @@
 """The ledger of a run: each fault that was requested, when it applied, or why it had no effect.
 
+It also lists the intervals of all faults, pushes and lasting changes, which the checks read.
+
 It is derived from the recorded events, so it includes the commands of control clients. A fault has
 no effect if it met an obstacle (`obstacles`), if no realtime board sampled it (`missed_faults`), or
 if the robot rested exactly (`rest`). A fault that outlasts an unfinished run might still have
 acted, so it is not reported.
 """
 
+from collections import defaultdict
 from collections.abc import Iterator
-from enum import StrEnum
 from functools import cached_property
+from operator import attrgetter
 from typing import Any, NamedTuple
 
+from decmesh.metrics.injected.faults import (
+    Fault,
+    FaultKind,
+    disturbances,
+    motor_faults,
+    network_faults,
+    outages,
+    sensor_faults,
+)
 from decmesh.metrics.injected.history import fault_history
 from decmesh.metrics.injected.intervals import NEVER, Interval, hull
 from decmesh.metrics.injected.link_history import Heal, LinkFault
 from decmesh.metrics.injected.lost_events import (
+    FaultId,
+    LostEvent,
     event_name,
-    leaderless_lines,
-    lost_event_lines,
+    ignored_events,
     pending_events,
 )
-from decmesh.metrics.injected.missed_faults import Sampling
-from decmesh.metrics.injected.motor_faults import unreached_limits
+from decmesh.metrics.injected.missed_faults import Sampling, period_ticks
+from decmesh.metrics.injected.motor_faults import limit_key, unreached_limits
 from decmesh.metrics.injected.obstacles import MASKS, Effects, Obstacle, link_fault_name
 from decmesh.metrics.injected.part_history import PartFault
 from decmesh.metrics.injected.rest import first_holder_motion_tick, first_motion_tick, rests_through
 from decmesh.metrics.injected.unplugs import UnplugTicks, uncommanded_unplugs, unplug_ticks
-from decmesh.recording.leader_events import named_events
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE
 from protocol.robot.event_text import EventFormatter
-from protocol.robot.events import Command, LinkChange, MotorFault, Unplug
+from protocol.robot.events import PERFECT, Command, LinkChange, MotorFault, Unplug
 from protocol.robot.leader_events import LeaderEvent
 from protocol.robot.scenario import ScenarioEvent
 
-RESTED = "the robot rested exactly, which needs no control; add a push, or set initial_deg"
-RESTED_SIDEWAYS = "the roll and yaw joints rested exactly; add a sideways push"
-KEPT_RUNNING, NOT_EXECUTED = "the board kept running", "the run ended before its turn"
 REACTION_S = 1.0
 """Motion that begins this soon after a sensor fault may be its delayed effect."""
-
-
-class FaultKind(StrEnum):
-    """The kind of an injected fault."""
-
-    CUT = "cut"
-    LINK = "link"
-    """Any other link fault, such as loss or delay."""
-    SENSOR = "sensor"
-    MOTOR = "motor"
-    OUTAGE = "outage"
 
 
 class InjectedFault(NamedTuple):
@@ -66,13 +64,13 @@ class InjectedFault(NamedTuple):
     """It can end after the run, at the latest in the tick `NEVER`."""
     applied: Interval | None
     """From the first to the last tick of the run in which it reached its target; None if none."""
-    without_effect: str | None = None
-    """Why it is no evidence, and the fix. A fault can be applied, but meet a robot at rest."""
+    without_effect: Obstacle | None = None
+    """Why it is no evidence. A fault can be applied, but meet a robot at rest."""
 
     @property
-    def message(self) -> str:
-        """The warning for a fault without effect."""
-        return f"{self.name} had no effect: {self.without_effect}"
+    def id(self) -> FaultId:
+        """The identity by which a follow-up refers to it."""
+        return FaultId(self.kind, self.board, self.requested.first_tick)
 
 
 class Ledger:
@@ -84,8 +82,24 @@ class Ledger:
         self._formatter = EventFormatter.from_scenario(run.scenario)
 
     @cached_property
+    def intervals(self) -> list[Fault]:
+        """The intervals of all faults and disturbances, including those before a time range.
+
+        A cut does not interrupt the interval of the link's other faults, such as a constant loss.
+        """
+        run = self._run
+        return [
+            *network_faults(run, lambda link: link._replace(cut=PERFECT.cut)),
+            *network_faults(run, lambda link: PERFECT._replace(cut=link.cut)),
+            *sensor_faults(run),
+            *motor_faults(run),
+            *disturbances(run),
+            *outages(run),
+        ]
+
+    @cached_property
     def faults(self) -> list[InjectedFault]:
-        """All faults in order of their start, including those before a time range."""
+        """The requested faults in order of their start, including those before a time range."""
         found = *self._links.values(), *self._parts(), *self._outages(), *self._pending()
         return sorted(map(self._concluded, found), key=lambda fault: fault.requested.first_tick)
 
@@ -120,23 +134,28 @@ class Ledger:
         applied = {fault for fault, entry in self._links.items() if entry.applied}
         return [heal for heal in self._history.links.heals if not applied.isdisjoint(heal.faults)]
 
-    @property
-    def incidental_messages(self) -> set[str]:
-        """The warnings that a search causes by placing faults, and that are not its findings."""
-        reasons = *MASKS, Obstacle.EMPTY_SOCKET, RESTED, RESTED_SIDEWAYS
-        messages = {fault.message for fault in self.faults if fault.without_effect in reasons}
-        return messages.union(leaderless_lines(*named_events(self._run.scenario, self._run.events)))
+    @cached_property
+    def lost(self) -> list[LostEvent]:
+        """The warnings about the faults and other events without effect."""
+        run, alike = self._run, defaultdict[LostEvent, list[FaultId]](list)
+        ignored = ignored_events(run.scenario, run.events, complete=run.ending == COMPLETE)
+        for fault in self.without_effect:
+            if fault.without_effect not in (Obstacle.KEPT_RUNNING, Obstacle.NOT_EXECUTED):
+                joint = None if fault.board is None else run.joints[fault.board]
+                alike[LostEvent(self._message(fault), fault.without_effect, joint)].append(fault.id)
+        return [*ignored, *(lost._replace(faults=tuple(ids)) for lost, ids in alike.items())]
 
-    def lost_lines(self) -> list[tuple[str | None, str]]:
-        """Return the joint and the warning of each fault or other event without effect."""
-        run = self._run
-        ignored = lost_event_lines(run.scenario, run.events, complete=run.ending == COMPLETE)
-        lines = dict.fromkeys(
-            (None if fault.board is None else run.joints[fault.board], fault.message)
-            for fault in self.without_effect
-            if fault.without_effect not in (KEPT_RUNNING, NOT_EXECUTED)  # These are in `ignored`.
-        )
-        return [*((None, line) for line in ignored), *lines]
+    def _message(self, fault: InjectedFault) -> str:
+        run, board, reason = self._run, fault.board, str(fault.without_effect)
+        if board is not None and fault.without_effect is Obstacle.DEFAULT_LIMIT:
+            reason = reason.format(f"{self._unreached[board]:,g}", limit_key(run.scenario, board))
+        elif board is not None and fault.without_effect is Obstacle.BETWEEN_SAMPLES:
+            reason = reason.format(f"{1e3 * period_ticks(run, board) * run.tick_s:.10g} ms")
+        return f"{fault.name} had no effect: {reason}"
+
+    @cached_property
+    def _unreached(self) -> dict[int, float]:
+        return dict(unreached_limits(self._run))
 
     @cached_property
     def _links(self) -> dict[LinkFault, InjectedFault]:
@@ -153,15 +172,15 @@ class Ledger:
         }
 
     def _parts(self) -> Iterator[InjectedFault]:
-        run, unreached = self._run, dict(unreached_limits(self._run))
+        run = self._run
         histories: list[Any] = [*self._history.motors, *self._history.sensors]
         for fault in (
             each for part in histories for each in part.faults if each.tick < run.end_tick
         ):
             entry, board = self._part(fault), fault.command.board
-            if fault.command.fault == "weak" and board in unreached:
+            if fault.command.fault == "weak" and board in self._unreached:
                 name = f"the weak motor of {run.joints[board]}"
-                entry = entry._replace(name=name, without_effect=unreached[board])
+                entry = entry._replace(name=name, without_effect=Obstacle.DEFAULT_LIMIT)
             yield entry
 
     def _part(self, fault: PartFault[Any]) -> InjectedFault:
@@ -188,7 +207,7 @@ class Ledger:
             yield self._outage(Unplug(board), unplug)
 
     def _outage(self, command: Unplug, unplug: UnplugTicks) -> InjectedFault:
-        effect: Interval | str = KEPT_RUNNING
+        effect: Interval | Obstacle = Obstacle.KEPT_RUNNING
         if unplug.departed is not None:
             effect = Interval(unplug.departed, unplug.admitted or self._run.end_tick)
         tick = unplug.requested
@@ -206,7 +225,7 @@ class Ledger:
                 if isinstance(unplug := event.action.command, Unplug):
                     name = event_name(self._formatter, event)
                     yield InjectedFault(
-                        FaultKind.OUTAGE, name, unplug, None, ticks, None, NOT_EXECUTED
+                        FaultKind.OUTAGE, name, unplug, None, ticks, None, Obstacle.NOT_EXECUTED
                     )
                 continue
             command = event.command
@@ -217,7 +236,7 @@ class Ledger:
             else:
                 continue
             name = self._name(event.tick, command)
-            yield InjectedFault(kind, name, command, board, ticks, None, NOT_EXECUTED)
+            yield InjectedFault(kind, name, command, board, ticks, None, Obstacle.NOT_EXECUTED)
 
     def _concluded(self, fault: InjectedFault) -> InjectedFault:
         """Apply the rules that depend on the whole run."""
@@ -236,10 +255,10 @@ class Ledger:
         if fault.kind is FaultKind.SENSOR:
             tick += round(REACTION_S / run.tick_s)
         if rests_through(tick, self._moves_from, run.tick_s):
-            return fault._replace(without_effect=RESTED)
+            return fault._replace(without_effect=Obstacle.RESTED)
         is_holder = fault.board in run.scenario.holders
         if is_holder and rests_through(tick, self._holders_move_from, run.tick_s):
-            return fault._replace(without_effect=RESTED_SIDEWAYS)
+            return fault._replace(without_effect=Obstacle.RESTED_SIDEWAYS)
         return fault
 
     @cached_property
@@ -254,10 +273,18 @@ class Ledger:
         return event_name(self._formatter, ScenarioEvent(tick, command))
 
 
+def faults_in_range(run: Trajectory) -> list[Fault]:
+    """Return the faults, pushes and support motions that overlap the time range, by their start."""
+    found = (fault for fault in Ledger(run).intervals if fault.kind is not FaultKind.CHANGE)
+    return sorted(
+        (each for each in found if each.end_tick > run.start_tick), key=attrgetter("first_tick")
+    )
+
+
 def _outcome(
-    effect: Interval | str, missed: str | None = None
-) -> tuple[Interval | None, str | None]:
+    effect: Interval | Obstacle, missed: Obstacle | None = None
+) -> tuple[Interval | None, Obstacle | None]:
     """Return `applied` and `without_effect`."""
-    if isinstance(effect, str):
+    if isinstance(effect, Obstacle):
         return None, effect
     return (None, missed) if missed else (effect, None)

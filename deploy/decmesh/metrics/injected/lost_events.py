@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from decmesh.metrics.injected.faults import FaultKind
 from decmesh.metrics.injected.history import FaultHistory
 from decmesh.metrics.injected.obstacles import Effects, Obstacle, link_fault_name
 from decmesh.metrics.injected.unplugs import Timeline, abandoned_unplugs, unplug_ticks
@@ -40,15 +41,35 @@ QUEUED = (
     " use an earlier time or increase run.duration_s"
 )
 TOO_LATE = "was not executed: it is not before the end of the run; increase run.duration_s"
-ALREADY_PLUGGED = "the board was already plugged in; unplug it first"
 PREDICTED_MAX = 8
 
 
+class FaultId(NamedTuple):
+    """The identity of a requested fault, which is the same in a run and in its follow-up."""
+
+    kind: FaultKind
+    board: int | None
+    first_tick: int
+
+
 class LostEvent(NamedTuple):
+    """The warning about an event or a fault that changed nothing."""
+
+    message: str
+    obstacle: Obstacle | None = None
+    """None for a cause that no check distinguishes."""
+    joint: str | None = None
+    faults: tuple[FaultId, ...] = ()
+    """The faults that it concerns. Those of a weak motor share one warning."""
+
+
+class _Loss(NamedTuple):
     """An event of the scenario, and why it changed nothing."""
 
     event: ScenarioEvent
     reason: str
+    obstacle: Obstacle | None = None
+    faults: tuple[FaultId, ...] = ()
 
 
 def event_name(formatter: EventFormatter, event: ScenarioEvent | LeaderEvent) -> str:
@@ -60,8 +81,10 @@ def event_name(formatter: EventFormatter, event: ScenarioEvent | LeaderEvent) ->
     return f"the event at {event.tick * formatter.tick_s:.10g} s ({text})"
 
 
-def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) -> Iterator[str]:
-    """Yield a line for each lost event. Pending events are listed only for a `complete` run."""
+def ignored_events(
+    scenario: Scenario, timeline: Timeline, *, complete: bool
+) -> Iterator[LostEvent]:
+    """Yield the events that the plant ignored, and for a `complete` run those still pending."""
     formatter, ticks = EventFormatter.from_scenario(scenario), scenario.run.ticks
     scenario, unmatched = named_events(scenario, timeline)
     executed, pending = _matched(scenario, timeline)
@@ -71,21 +94,23 @@ def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) 
         lost += _shortened_outages(scenario, timeline, executed)
     for event in pending if complete else ():
         if event.tick < ticks:
-            lost.append(LostEvent(event, QUEUED))
+            lost.append(_Loss(event, QUEUED))
         elif not isinstance(event.command, LinkChange):
-            lost.append(LostEvent(event, TOO_LATE))
-    yield from (f"{event_name(formatter, event)} {reason}" for event, reason in lost)
+            lost.append(_Loss(event, TOO_LATE))
+    for event, reason, obstacle, faults in lost:
+        yield LostEvent(f"{event_name(formatter, event)} {reason}", obstacle, faults=faults)
     if complete:
-        yield from leaderless_lines(scenario, unmatched)
+        yield from _leaderless(scenario, unmatched)
     if complete and (schedule := scenario.rig.link_schedule):
-        yield from map(one_line, schedule.untested)
+        yield from (LostEvent(one_line(line)) for line in schedule.untested)
 
 
-def leaderless_lines(scenario: Scenario, events: Iterable[LeaderEvent]) -> Iterator[str]:
-    """Yield a line for each of some events for the leader that addressed no board."""
+def _leaderless(scenario: Scenario, events: Iterable[LeaderEvent]) -> Iterator[LostEvent]:
+    """Yield a warning for each of some events for the leader that addressed no board."""
     formatter = EventFormatter.from_scenario(scenario)
     for event in events:
-        yield f"{event_name(formatter, event)} had no effect: {_why_no_leader(scenario, event)}"
+        message = f"{event_name(formatter, event)} had no effect: {_why_no_leader(scenario, event)}"
+        yield LostEvent(message, Obstacle.NO_LEADER)
 
 
 def _why_no_leader(scenario: Scenario, event: LeaderEvent) -> str:
@@ -94,7 +119,7 @@ def _why_no_leader(scenario: Scenario, event: LeaderEvent) -> str:
         return "no board that was unplugged as the leader was absent"
     if not scenario.election.enabled:
         return "there is no leader without elections; name a joint"
-    problem = "there was not exactly one leader"
+    problem = Obstacle.NO_LEADER.value
     if isinstance(command, SensorFault) and any(
         command.sensor not in (*scenario.sensor_names(board), ALL)
         for board in scenario.legs[event.action.leg]
@@ -120,12 +145,13 @@ def event_warnings(scenario: Scenario) -> Iterator[str]:
         tick, command = max(tick + 1, event.tick), event.command
         if tick < scenario.run.ticks:
             timeline += ((tick, effect) for effect in (command, *_expected_effects(command)))
-    lines = list(lost_event_lines(replace(scenario, leader_events=()), timeline, complete=True))
+    lost = list(ignored_events(replace(scenario, leader_events=()), timeline, complete=True))
     if scenario.leader_events:  # Only the run shows which boards these unplug.
-        lines = [line for line in lines if not line.endswith(ALREADY_PLUGGED)]
+        lost = [each for each in lost if each.obstacle is not Obstacle.ALREADY_PLUGGED]
     if not scenario.election.enabled and len(scenario.boards) > 1:
         starts = (event for event in scenario.leader_events if not event.action.is_end)
-        lines += leaderless_lines(scenario, starts)
+        lost += _leaderless(scenario, starts)
+    lines = [each.message for each in lost]
     formatter = EventFormatter.from_scenario(scenario)
     effects = Effects(FaultHistory(scenario, timeline), scenario.run.ticks)
     lines += (
@@ -190,19 +216,21 @@ def _matched(
 
 def _without_effect(
     scenario: Scenario, timeline: Timeline, executed: dict[int, ScenarioEvent], abandoned: set[int]
-) -> Iterator[LostEvent]:
+) -> Iterator[_Loss]:
     """Yield the events that the plant ignored, rejected or abandoned when they were due."""
     present, starting = set(scenario.built_in), set[int]()
     for position, (tick, event) in enumerate(timeline):
         scheduled = executed.get(position)
         if position in abandoned:
-            if scheduled:
-                yield LostEvent(scheduled, "had no effect: the board kept running")
+            if scheduled and isinstance(event, Unplug):
+                fault, why = FaultId(FaultKind.OUTAGE, event.board, tick), Obstacle.KEPT_RUNNING
+                yield _Loss(scheduled, f"had no effect: {why}", why, (fault,))
             continue
         if scheduled:
             effects = [effect for at, effect in timeline[position + 1 : position + 2] if at == tick]
             if reason := _obstacle(event, effects, present, present | starting | scenario.sockets):
-                yield LostEvent(scheduled, f"had no effect: {reason}")
+                obstacle = reason if isinstance(reason, Obstacle) else None
+                yield _Loss(scheduled, f"had no effect: {reason}", obstacle)
         if isinstance(event, Plug):
             starting.add(event.board)
         elif isinstance(event, Admission):
@@ -216,11 +244,11 @@ def _without_effect(
 
 def _shortened_outages(
     scenario: Scenario, timeline: Timeline, executed: dict[int, ScenarioEvent]
-) -> Iterator[LostEvent]:
+) -> Iterator[_Loss]:
     """Yield the unplugs whose board was stopped late or restarted early."""
     for position, unplug in unplug_ticks(scenario, timeline).items():
         if position in executed and (reason := unplug.shortfall(scenario.run.tick_s)):
-            yield LostEvent(executed[position], reason)
+            yield _Loss(executed[position], reason)
 
 
 def _obstacle(
@@ -231,7 +259,7 @@ def _obstacle(
     if isinstance(command, Plug | Attach) and isinstance(effect, ModuleRejection):
         return effect.text
     if isinstance(command, Plug) and command.board in present:
-        return ALREADY_PLUGGED
+        return Obstacle.ALREADY_PLUGGED
     if isinstance(command, Unplug) and command.board not in removable:
         return "the board was not plugged in"
     if isinstance(command, BodyCommand) and not isinstance(effect, Refit):

@@ -16,6 +16,7 @@ import numpy as np
 
 from decmesh.metrics.injected.intervals import NEVER, Interval
 from decmesh.metrics.injected.link_history import LinkFault
+from decmesh.metrics.injected.obstacles import Obstacle
 from decmesh.recording.realtime_times import RealtimeBoardTimes, RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import parts
@@ -44,13 +45,13 @@ class Sampling:
         self._run, self._times = run, times
         self._can_miss = run.scenario.realtime is not None and run.ending == COMPLETE
 
-    def why_unsampled(self, board: int, ticks: Interval | None) -> str | None:
+    def why_unsampled(self, board: int, ticks: Interval | None) -> Obstacle | None:
         """Return why a board missed a sensor fault in some ticks; None if it did not."""
         if not self._can_miss or ticks is None or ticks.end_tick > self._run.end_tick:
             return None
         return _why_unsampled(self._run, self._times, board, range(*ticks))
 
-    def why_no_frame(self, fault: LinkFault) -> str | None:
+    def why_no_frame(self, fault: LinkFault) -> Obstacle | None:
         """Return why a link fault met no frame; None if it may have met one."""
         if not self._can_miss or self._times is None or NEVER in fault.end_ticks.values():
             return None
@@ -58,7 +59,7 @@ class Sampling:
             ticks = range(fault.tick, self._received_ticks[end_tick][pair[1]])
             if not _met_no_frame(self._times, _LinkInterval(*pair, ticks)):
                 return None
-        return "no frame was consumed on its links while it lasted; make it last longer"
+        return Obstacle.NO_FRAME
 
     @cached_property
     def _received_ticks(self) -> dict[int, dict[int, int]]:
@@ -67,21 +68,12 @@ class Sampling:
 
 def _why_unsampled(
     run: Trajectory, times: RealtimeTimes | None, board: int, ticks: range
-) -> str | None:
-    """Return why a board used no observation of some ticks, and the fix; None if it used one."""
-    period = _period_ticks(run, board)
-    if _next_sample(ticks.start, period) not in ticks:
-        period_ms = f"{1e3 * period * run.tick_s:.10g} ms"
-        return (
-            f"it fell between two samples, which are {period_ms} apart; make it last at least"
-            f" {period_ms}, or increase the loop rate"
-        )
+) -> Obstacle | None:
+    """Return why a board used no observation of some ticks; None if it used one."""
+    if _next_sample(ticks.start, period_ticks(run, board)) not in ticks:
+        return Obstacle.BETWEEN_SAMPLES
     rows = None if times is None else _iterations_within(times.boards[board], ticks)
-    if rows is not None and rows.start == rows.stop:
-        return (
-            "the board skipped its samples, because it or the plant was late; make it last longer"
-        )
-    return None
+    return Obstacle.SKIPPED_SAMPLES if rows is not None and rows.start == rows.stop else None
 
 
 def _met_no_frame(times: RealtimeTimes, interval: _LinkInterval) -> bool:
@@ -118,12 +110,13 @@ def _link_deliveries(run: Trajectory) -> Iterator[tuple[int, dict[int, int]]]:
             continue
         for board in receivers:
             earliest = max(tick, received_ticks.get(board, tick - 1) + 1)
-            received_ticks[board] = _next_sample(earliest, _period_ticks(run, board))
+            received_ticks[board] = _next_sample(earliest, period_ticks(run, board))
         if isinstance(event, LinkCommand):
             yield tick, dict(received_ticks)
 
 
-def _period_ticks(run: Trajectory, board: int) -> int:
+def period_ticks(run: Trajectory, board: int) -> int:
+    """Return the ticks from one sample of a board to the next."""
     return run.scenario.boards[board].ticks_per_period or 1
 
 

@@ -75,8 +75,8 @@ def limit_key(scenario: Scenario, board: int) -> str:
     return f"board.{scenario.joints[board]}.servo.torque_limit_nm"
 
 
-def unreached_limits(run: Trajectory) -> Iterator[tuple[int, str]]:
-    """Yield each board whose weak motor had no effect for lack of a real limit, with the reason."""
+def unreached_limits(run: Trajectory) -> Iterator[tuple[int, float]]:
+    """Yield each board whose weak motor had no effect for lack of a real limit, with its limit."""
     for board in faulty_motors(run):
         limit_nm = default_limit_nm(run.scenario, board, (event for _, event in run.events))
         weak = [each for each in motor_intervals(run, board) if each.command.fault == "weak"]
@@ -85,11 +85,7 @@ def unreached_limits(run: Trajectory) -> Iterator[tuple[int, str]]:
         if any(each.first_tick < run.start_tick for each in weak):
             continue  # Its effect may lie before the time range.
         if not any(_exceeds(run, each, each.command.share * limit_nm) for each in weak):
-            line = (
-                "no command exceeded its share of the"
-                f" default limit of {limit_nm:,g} N m; set {limit_key(run.scenario, board)}"
-            )
-            yield board, line
+            yield board, limit_nm
 
 
 def _exceeds(run: Trajectory, interval: MotorInterval, limit_nm: float) -> bool:

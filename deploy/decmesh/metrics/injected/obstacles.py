@@ -17,17 +17,35 @@ from protocol.robot.events import LinkParameters
 
 
 class Obstacle(StrEnum):
-    """Why a fault could not act, and the fix."""
+    """Why a fault or another event could not act. The value is the text, with the fix."""
 
     NO_BURST = "no burst can lose a frame; set both burst_start and burst_loss above 0"
     EMPTY_SOCKET = "the socket was empty; plug in a module first"
     NO_BOARD = "a board that it needs was absent throughout; move it out of that outage"
     CUT = "its links were cut throughout; move it out of that cut"
     OVERRIDDEN = "another fault of the same part overrode it throughout; separate the two"
+    RESTED = "the robot rested exactly, which needs no control; add a push, or set initial_deg"
+    RESTED_SIDEWAYS = "the roll and yaw joints rested exactly; add a sideways push"
+    KEPT_RUNNING = "the board kept running"
+    NOT_EXECUTED = "the run ended before its turn"
+    NO_LEADER = "there was not exactly one leader"
+    ALREADY_PLUGGED = "the board was already plugged in; unplug it first"
+    NO_FRAME = "no frame was consumed on its links while it lasted; make it last longer"
+    SKIPPED_SAMPLES = (
+        "the board skipped its samples, because it or the plant was late; make it last longer"
+    )
+    BETWEEN_SAMPLES = (
+        "it fell between two samples, which are {0} apart; make it last at least {0}, or increase"
+        " the loop rate"
+    )
+    DEFAULT_LIMIT = "no command exceeded its share of the default limit of {0} N m; set {1}"
 
 
 MASKS = (Obstacle.NO_BOARD, Obstacle.CUT, Obstacle.OVERRIDDEN)
 """With these, another fault acted in its place."""
+RESTS = (Obstacle.RESTED, Obstacle.RESTED_SIDEWAYS)
+INCIDENTAL = (*MASKS, *RESTS, Obstacle.EMPTY_SOCKET, Obstacle.NO_LEADER)
+"""A search causes these by placing its faults, so they are not its findings."""
 CONDITIONS: dict[Obstacle, Callable[[LinkParameters], bool]] = {
     Obstacle.NO_BURST: lambda link: link.burst_start * link.burst_loss > 0.0,
     Obstacle.NO_BOARD: lambda _link: True,

@@ -1,6 +1,7 @@
 """The faults that preceded a fall, as terminal, summary, report and live page name them."""
 
-from decmesh.metrics.injected.faults import CAUSES_MAX, fault_list, faults
+from decmesh.metrics.injected.faults import CAUSES_MAX, fault_list
+from decmesh.metrics.injected.ledger import faults_in_range
 from decmesh.metrics.posture.collapse import Collapse, describe_collapse
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import FELL, undriven_clauses
@@ -16,7 +17,7 @@ def fall_cause(run: Trajectory) -> str:
     undriven = {joint.joint for joint in run.undriven}
     recent = [
         fault
-        for fault in faults(run)
+        for fault in faults_in_range(run)
         if (run.end_tick - fault.end_tick) * run.tick_s <= RECENT_S
         and not (fault.absent_joint in undriven and fault.end_tick == run.end_tick)
     ]
@@ -30,7 +31,7 @@ def collapse_cause(run: Trajectory, collapse: Collapse) -> str:
     """Describe a collapse, and name the latest faults before it."""
     recent = [
         fault
-        for fault in faults(run)
+        for fault in faults_in_range(run)
         if fault.first_tick <= collapse.tick <= fault.end_tick + RECENT_S / run.tick_s
     ]
     preceded = f"; preceded by {fault_list(run, recent[::-1], CAUSES_MAX)}" if recent else ""

@@ -21,12 +21,9 @@ from typing import Annotated, Any, NamedTuple
 
 from msgspec import UNSET, Meta, Struct, UnsetType, ValidationError, convert
 
-from decmesh.metrics.injected.event_timeline import (
-    commanded_spans,
-    lasting_change_spans,
-    motor_spans,
-)
-from decmesh.metrics.injected.faults import Fault, outages
+from decmesh.metrics.injected.faults import Fault, FaultKind
+from decmesh.metrics.injected.ledger import Ledger
+from decmesh.metrics.injected.lost_events import FaultId, LostEvent
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict, VerdictKind
 from decmesh.metrics.network.failover import first_open_loss
 from decmesh.metrics.posture.loose_joints import joints_at_limit
@@ -35,7 +32,6 @@ from decmesh.recording.continuation import queued_at_end
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE
 from protocol.robot.events import Admission, Plug
-from protocol.robot.link_traces import TRACE
 from protocol.robot.scenario import Scenario
 
 TAIL_S, FOLLOW_UP_S, TWO_LEGS_S = 4.0, 20.0, 30.0
@@ -73,13 +69,19 @@ class FollowUp(Struct, frozen=True):
     obstacle: str | None = None
     """The reason why it has decided nothing; None if it has."""
     withdrawn: tuple[str, ...] = ()
-    """The warnings about faults that had no effect in the run, but acted after its end."""
+    """The messages by which recordings up to 0.5.0 identify the faults of `acted_later`."""
     next_leader_ticks: tuple[Annotated[int, Meta(ge=0, le=2**53)] | None, ...] = ()
     """Per leg, the correct decision that ends the run's last failed elections, if there is one."""
     failover_end_ticks: tuple[Annotated[int, Meta(ge=0, le=2**53)] | None, ...] = ()
     """Per leg, the end of a fail-over that outlasts the run, if it has one."""
     election_values: dict[str, float | None] | UnsetType = UNSET
     """Only in a test with a fault after the last election: the longer run's required measures."""
+    acted_later: tuple[FaultId, ...] = ()
+    """The faults that had no effect in the run, but acted after its end."""
+
+    def withdraws(self, lost: LostEvent) -> bool:
+        """Return whether a warning is void, because its fault acted after the end of the run."""
+        return any(id_ in self.acted_later for id_ in lost.faults) or lost.message in self.withdrawn
 
     @property
     def fell(self) -> bool:
@@ -153,24 +155,20 @@ def open_faults(
     )
     horizon_tick = run.end_tick + lasting_ticks
     planned = _planned(run, facts, horizon_tick)
-    absences = list(outages(planned))
-    slow = {*absences, *map(Fault.of, motor_spans(planned))} if scenario.has_two_legs else set()
-    initial = set[Fault]()
-    if not is_followed:  # Constant link conditions are then a property of the robot.
-        initial.update(map(Fault.of, commanded_spans(replace(planned, events=[]))))
-        initial.update(Fault.of(span) for span in commanded_spans(planned) if span.label == TRACE)
-    changes = {*map(Fault.of, lasting_change_spans(planned))} if is_followed else set()
+    slow_kinds = (FaultKind.OUTAGE, FaultKind.MOTOR) if scenario.has_two_legs else ()
+    # Without a follow-up, constant link conditions are a property of the robot.
+    initial = set() if is_followed else set(Ledger(replace(planned, events=[])).intervals)
     found = []
-    for fault in (*map(Fault.of, commanded_spans(planned)), *absences):
-        if fault in changes:
+    for fault in Ledger(planned).intervals:
+        if is_followed and fault.is_lasting_change:
             held = fault._replace(end_tick=horizon_tick)
             found.append(OpenFault(held, horizon_tick, is_lasting=True))
-        elif fault in initial:
+        elif fault in initial or (fault.is_trace and not is_followed):
             continue
         elif fault.end_tick < horizon_tick:
             found.append(OpenFault(fault, fault.end_tick + tail_ticks))
         else:
-            slow_tick = fault.first_tick + two_legs_ticks if fault in slow else 0
+            slow_tick = fault.first_tick + two_legs_ticks if fault.kind in slow_kinds else 0
             # Without a follow-up, only a run that is long enough itself can decide.
             own_tick = horizon_tick if is_followed else fault.first_tick + lasting_ticks
             found.append(OpenFault(fault, max(own_tick, slow_tick), is_lasting=True))

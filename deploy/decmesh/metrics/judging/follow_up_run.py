@@ -3,7 +3,6 @@
 from collections.abc import Callable, Iterable
 from functools import partial
 from math import radians
-from operator import attrgetter
 from typing import Any
 
 import numpy as np
@@ -11,6 +10,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from decmesh.launch.forks import call_isolated
+from decmesh.metrics.injected.lost_events import FaultId
 from decmesh.metrics.judging.follow_up import FollowUp, is_built_in, last_open_epoch
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict
 from decmesh.metrics.judging.late_elections import election_values
@@ -89,7 +89,7 @@ def _simulate(
     return FollowUp(
         simulated_s,
         tuple(problems),
-        withdrawn=() if known is None else _withdrawn(metrics, longer),
+        acted_later=() if known is None else _acted_later(metrics, longer),
         next_leader_ticks=tuple(map(_next_leader_tick, *legs)),
         failover_end_ticks=tuple(map(_failover_end_tick, *legs)),
         election_values=(is_test and election_values(metrics, longer)) or UNSET,
@@ -110,14 +110,14 @@ def _failover_end_tick(own: RunMetrics, longer: RunMetrics) -> int | None:
     return next((each.leader_tick for each in longer.failovers if each.tick >= loss.tick), None)
 
 
-def _withdrawn(own: RunMetrics, longer: RunMetrics) -> tuple[str, ...]:
-    """Return the warnings about faults that outlast the run, and act only in the longer one."""
-    identity = attrgetter("kind", "board", "requested.first_tick")
-    acted = {*map(identity, longer.ledger.applied)} - {*map(identity, longer.ledger.without_effect)}
+def _acted_later(own: RunMetrics, longer: RunMetrics) -> tuple[FaultId, ...]:
+    """Return the faults that outlast the run, and act only in the longer one."""
+    acted = {fault.id for fault in longer.ledger.applied}
+    acted -= {fault.id for fault in longer.ledger.without_effect}
     return tuple(
-        fault.message
+        fault.id
         for fault in own.ledger.without_effect
-        if identity(fault) in acted and fault.requested.end_tick >= own.trajectory.end_tick
+        if fault.id in acted and fault.requested.end_tick >= own.trajectory.end_tick
     )
 
 

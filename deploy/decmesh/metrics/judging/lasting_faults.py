@@ -15,8 +15,7 @@ from collections.abc import Collection, Iterator
 
 import numpy as np
 
-from decmesh.metrics.injected.event_timeline import link_faults
-from decmesh.metrics.injected.faults import Fault, outages
+from decmesh.metrics.injected.faults import Fault, link_faults, outages
 from decmesh.metrics.injected.silent_boards import silent_boards
 from decmesh.metrics.network.heals import correct_election_tick, decision_ticks
 from decmesh.metrics.run_metrics import RunMetrics

@@ -9,8 +9,8 @@ a load-bearing joint that moves without drive.
 from collections.abc import Collection, Sequence
 from math import ceil
 
-from decmesh.metrics.injected.event_timeline import SpanKind, commanded_spans
-from decmesh.metrics.injected.faults import CAUSES_MAX, Fault, fault_list, outages
+from decmesh.metrics.injected.faults import CAUSES_MAX, Fault, FaultKind, fault_list
+from decmesh.metrics.injected.ledger import Ledger
 from decmesh.metrics.judging.follow_up import FollowUp, OpenFault, can_follow
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, VerdictKind
@@ -81,12 +81,14 @@ def _names(run: Trajectory, faults: Sequence[OpenFault]) -> str:
 
 def late_fault_line(run: Trajectory) -> str | None:
     """Name the faults and disturbances to which the time rule applies."""
-    # A heal may leave a milder link fault. No other command shares its tick.
-    remaining = {(tick, SpanKind.FAULTS) for tick, _ in heal_commands(run)}
-    spans = commanded_spans(run)
-    started = (Fault.of(span) for span in spans if (span.first_tick, span.kind) not in remaining)
+    # A heal may leave a milder fault. No other command shares its tick.
+    kinds = FaultKind.LINK, FaultKind.SENSOR, FaultKind.MOTOR
+    remaining = {(tick, kind) for tick, _ in heal_commands(run) for kind in kinds}
+    started = (
+        each for each in Ledger(run).intervals if (each.first_tick, each.kind) not in remaining
+    )
     share = 1.0 if ends_without_drive(run) else min(1.0, run.end_tick * run.tick_s / FULL_RUN_S)
-    late = [fault for fault in (*started, *outages(run)) if _is_late(run, fault, share)]
+    late = [fault for fault in started if _is_late(run, fault, share)]
     if not late:
         return None
     names = fault_list(run, late, CAUSES_MAX)

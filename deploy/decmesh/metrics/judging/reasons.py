@@ -2,7 +2,8 @@
 
 from collections.abc import Collection, Iterable, Iterator
 
-from decmesh.metrics.injected.ledger import RESTED, RESTED_SIDEWAYS
+from decmesh.metrics.injected.lost_events import LostEvent
+from decmesh.metrics.injected.obstacles import RESTS
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirement_result import RequirementResult
@@ -12,21 +13,20 @@ from plant_server.session.record import COMPLETE
 
 
 def run_reasons(
-    run: RunMetrics, warnings: Iterable[RunVerdict], requirements: Iterable[RequirementResult]
+    run: RunMetrics,
+    warnings: Iterable[RunVerdict],
+    lost_events: Iterable[LostEvent],
+    requirements: Iterable[RequirementResult],
 ) -> Iterator[Reason]:
     """Yield the reasons of a run, except those of its follow-up and its ending."""
-    rested = {
-        fault.message
-        for fault in run.ledger.without_effect
-        if fault.without_effect in (RESTED, RESTED_SIDEWAYS)
-    }
     for reason in map(Reason.of, warnings):
         if reason.kind == VerdictKind.FAILED_ELECTIONS and run.has_unprovoked_election_failures:
             yield reason._replace(category=Category.FAULTY_ELECTIONS)
-        elif reason.message in rested:
-            yield reason._replace(category=Category.AT_REST)
         else:
             yield reason
+    for lost in lost_events:
+        category = Category.AT_REST if lost.obstacle in RESTS else Category.UNTESTED
+        yield Reason(category, lost.message, VerdictKind.LOST_EVENT.value, lost.joint)
     yield from requirement_reasons(requirements)
     if run.trajectory.start_tick:
         yield Reason(Category.UNFINISHED, "the time range omits the start of the run")

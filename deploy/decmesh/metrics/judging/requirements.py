@@ -16,7 +16,7 @@ from math import inf, isinf
 
 import numpy as np
 
-from decmesh.metrics.injected.ledger import FaultKind
+from decmesh.metrics.injected.faults import FaultKind
 from decmesh.metrics.judging.doubts import run_doubts, with_doubts
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.metrics.judging.lasting_faults import electing_outages, has_lasting_fault

@@ -6,8 +6,8 @@ This happens if a board's plausibility checks reject a working sensor.
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from decmesh.metrics.injected.event_timeline import SpanKind, commanded_spans, sensor_lane
-from decmesh.metrics.injected.faults import Fault, outages
+from decmesh.metrics.injected.faults import FaultKind
+from decmesh.metrics.injected.ledger import Ledger
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_spans
 from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS
@@ -50,10 +50,9 @@ def _fault_ticks(run: Trajectory, board: int) -> Sequence[tuple[int, int]]:
     readings = HOLD_TICKS_MAX + RECOVERY_TICKS
     recovery_ticks = readings * (settings.ticks_per_period or 1) + settings.lumped_delay_ticks
     has_links = board not in run.scenario.holders
-    faults = [
-        Fault.of(span)
-        for span in commanded_spans(run)
-        if (has_links and span.kind is SpanKind.CUT) or span.lane == sensor_lane(settings.joint)
+    return [
+        (fault.first_tick, fault.end_tick + recovery_ticks)
+        for fault in Ledger(run).intervals
+        if (has_links and fault.kind in (FaultKind.CUT, FaultKind.OUTAGE))
+        or (fault.joint == settings.joint and fault.kind in (FaultKind.SENSOR, FaultKind.OUTAGE))
     ]
-    faults += (fault for fault in outages(run) if has_links or fault.absent_joint == settings.joint)
-    return [(fault.first_tick, fault.end_tick + recovery_ticks) for fault in faults]

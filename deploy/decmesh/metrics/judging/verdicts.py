@@ -11,7 +11,7 @@ from math import ceil
 import numpy as np
 
 from decmesh.metrics.injected.faults import part_faults
-from decmesh.metrics.injected.lost_events import event_name, pending_events
+from decmesh.metrics.injected.lost_events import LostEvent, event_name, pending_events
 from decmesh.metrics.injected.silent_boards import silent_boards
 from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
@@ -47,7 +47,7 @@ SLIP_MAX = 0.02
 
 
 def verdicts(metrics: RunMetrics) -> list[RunVerdict]:
-    """Return the warnings about a run's own ticks, in the order of `CHECKS`."""
+    """Return the warnings about a run's own ticks, except lost events, in the order of `CHECKS`."""
     return [verdict for check in CHECKS for verdict in check(metrics)]
 
 
@@ -92,14 +92,14 @@ def _not_reached(run: Trajectory) -> str:
     return f"; {first} {rest} not executed"
 
 
-def _lost_events(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def lost_events(metrics: RunMetrics) -> Iterator[LostEvent]:
+    """Yield the warnings about events without effect. They keep their fault, unlike `verdicts`."""
     run = metrics.trajectory
-    for joint, line in metrics.ledger.lost_lines():
-        yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
+    yield from metrics.ledger.lost
     if run.scenario.realtime is not None and run.ending == COMPLETE:
         late_plugs = late_plug_lines(metrics.plugs, run.tick_s)
         for joint, line in chain(late_plugs, early_fault_lines(run, metrics.plugs)):
-            yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
+            yield LostEvent(line, joint=joint)
 
 
 def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
@@ -427,5 +427,4 @@ CHECKS: tuple[Callable[[RunMetrics], Iterable[RunVerdict]], ...] = (
     _ankle_link,
     _elections,
     _leases,
-    _lost_events,
 )

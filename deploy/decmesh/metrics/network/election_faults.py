@@ -21,20 +21,22 @@ from collections.abc import Iterable, Iterator
 from functools import cache
 from itertools import groupby
 from math import inf, sqrt
-from operator import attrgetter
+from operator import attrgetter, ne
 from typing import NamedTuple
 
 import numpy as np
 from msgspec.structs import replace
 
-from decmesh.metrics.injected.event_timeline import (
-    LinkFilter,
-    faulty_links,
-    sensor_lane,
-    sensor_spans,
-)
 from decmesh.metrics.injected.fault_free import without_faults
-from decmesh.metrics.injected.faults import CAUSES_MAX, Fault, fault_list, outages
+from decmesh.metrics.injected.faults import (
+    CAUSES_MAX,
+    Fault,
+    LinkFilter,
+    fault_list,
+    faulty_links,
+    outages,
+    sensor_faults,
+)
 from decmesh.metrics.injected.silent_boards import silent_boards
 from decmesh.metrics.network.bus import BusSummary
 from decmesh.recording.epochs import ELECTION_FAULTS, Epochs
@@ -207,7 +209,8 @@ class _FailedElections:
         counts = self.counts
         if list(counts.values()) == [len(self.rows)]:
             return f"caused by {self._name(next(iter(counts)))}"
-        shown = sorted(counts.most_common(CAUSES_MAX))
+        order = attrgetter("first_tick", "end_tick", "name")
+        shown = sorted(counts.most_common(CAUSES_MAX), key=lambda entry: order(entry[0]))
         parts = [f"{count:,} by {self._name(fault)}" for fault, count in shown]
         if others := len(counts) - len(shown):
             parts.append(f"others by {others:,} more")
@@ -234,13 +237,14 @@ def _link_faults(run: Trajectory, names: tuple[str, ...]) -> Iterator[_Suspect]:
     measured = {PERFECT._replace(delay_ticks=ticks) for ticks in delays if ticks}
     if measured:
         yield _Suspect(Fault(0, run.end_tick, "the trace's delays"), pairs=tuple(traces.pairs))
-    for span, pairs, parameters in faulty_links(run, _only(names)):
+    for fault, pairs, parameters in faulty_links(run, _only(names)):
         if parameters in measured and traces.pairs.issuperset(pairs):
             continue
         loss = loss_rate(parameters) if names is LOSSES else None
         if loss != 0.0:
-            label = span.label if ", " not in span.label else "delay" if loss is None else "loss"
-            yield _Suspect(Fault.of(span._replace(label=label)), pairs=pairs, loss=loss)
+            has_several = sum(map(ne, parameters, PERFECT)) > 1
+            summarised = fault._replace(effect_text="delay" if loss is None else "loss")
+            yield _Suspect(summarised if has_several else fault, pairs=pairs, loss=loss)
 
 
 def _relays(run: Trajectory, absences: Iterable[_Suspect]) -> Iterator[_Suspect]:
@@ -296,9 +300,9 @@ def _silent_links(run: Trajectory, times: RealtimeTimes | None) -> Iterator[_Sus
 
 def _sensor_faults(run: Trajectory) -> Iterator[_Suspect]:
     """Yield the sensor faults that put their board into the safe state, until it left that."""
-    spans = list(sensor_spans(run))
+    injected = sensor_faults(run)
     for board, joint in enumerate(run.joints):
-        faults = deque(Fault.of(span) for span in spans if span.lane == sensor_lane(joint))
+        faults = deque(fault for fault in injected if fault.joint == joint)
         begun: list[Fault] = []
         for first, end in matching_spans(run.state[:, board], State.SAFE) if faults else ():
             first_tick, end_tick = run.start_tick + first, run.start_tick + end

@@ -7,8 +7,7 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
-from decmesh.metrics.injected.event_timeline import link_faults
-from decmesh.metrics.injected.faults import dead_or_perfect, outages
+from decmesh.metrics.injected.faults import dead_or_perfect, link_faults, outages
 from decmesh.recording.trajectory import Trajectory
 
 SHOWN_MAX = 4

@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.injected.event_timeline import commanded_spans, sensor_lane
+from decmesh.metrics.injected.faults import sensor_faults
 from decmesh.metrics.posture.indices import SAMPLES_PER_S, Variable
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats, blocks
@@ -93,10 +93,9 @@ def growing_sway(run: Trajectory, variables: Sequence[Variable]) -> SwayGrowth |
 def _drifts(run: Trajectory, time_s: float) -> bool:
     """Return whether a sensor drifts in the stretch that begins at this time."""
     tick = round(time_s / run.tick_s)
-    lanes = set(map(sensor_lane, run.joints))
     return any(
-        span.lane in lanes and "drift" in span.label and span.first_tick <= tick < span.end_tick
-        for span in commanded_spans(run)
+        fault.mode == "drift" and fault.first_tick <= tick < fault.end_tick
+        for fault in sensor_faults(run)
     )
 
 

@@ -9,8 +9,7 @@ from math import degrees, radians
 
 import numpy as np
 
-from decmesh.metrics.injected.event_timeline import link_faults
-from decmesh.metrics.injected.faults import dead_or_perfect
+from decmesh.metrics.injected.faults import dead_or_perfect, link_faults
 from decmesh.metrics.injected.motor_faults import has_fault
 from decmesh.metrics.posture.joint_limits import longest_stay
 from decmesh.metrics.posture.lost_posture import FAR_RAD, Activity, LostPosture, SampledJoints

@@ -8,9 +8,9 @@ import pytest
 
 import decmesh
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.injected.ledger import NOT_EXECUTED, RESTED, RESTED_SIDEWAYS, FaultKind
+from decmesh.metrics.injected.faults import FaultKind
 from decmesh.metrics.injected.lost_events import event_warnings
-from decmesh.metrics.injected.obstacles import Obstacle
+from decmesh.metrics.injected.obstacles import INCIDENTAL, MASKS, Obstacle
 
 CUT = {"do": "cut", "link": "knee-hip"}
 LOSS = {"do": "loss", "link": "knee-hip", "loss": 0.5}
@@ -55,6 +55,34 @@ def test_each_fault_has_its_requested_and_applied_ticks():
     ]
 
 
+def test_the_intervals_of_faults_pushes_and_changes_are_typed():
+    drift = SENSOR | {"fault": "drift", "drift_deg_s": 0.1}
+    bow = {"do": "reference", "joint": "hip", "reference_deg": 2.0}
+    events = [at(0.1, PUSH, 0.05), at(0.2, drift), at(0.3, bow), at(0.4, MOTOR, 0.01)]
+    assert [
+        (each.kind, each.first_tick, each.end_tick, each.joint, each.mode, each.is_lasting_change)
+        for each in analysed(events).ledger.intervals
+    ] == [
+        (FaultKind.SENSOR, 200, 600, "hip", "drift", False),
+        (FaultKind.MOTOR, 400, 410, "hip", "off", False),
+        (FaultKind.PUSH, 100, 150, None, None, False),
+        (FaultKind.CHANGE, 300, 300, None, None, True),
+    ]
+
+
+def test_a_stored_follow_up_withdraws_a_warning_by_its_fault():
+    run = analysed([at(0.3, CUT), at(0.5, PUSH | {"force_n": 0.0})], **UPRIGHT)
+    (message,) = warnings(run)
+
+    def remaining(**fields):
+        facts = {"judging": {"follow_up": {"simulated_s": 1.0, **fields}}}
+        return warnings(RunAnalysis(run.trajectory, facts=facts))
+
+    assert remaining(acted_later=[["cut", None, 300]]) == []
+    assert remaining(acted_later=[["cut", None, 301]]) == [message]
+    assert remaining(withdrawn=[message]) == [], "as stored by 0.5.0"
+
+
 @pytest.mark.parametrize(
     ("outer", "inner", "expected"),
     [
@@ -73,7 +101,7 @@ def test_each_fault_has_its_requested_and_applied_ticks():
 def test_a_fault_within_another_is_reported_if_that_hides_it(outer, inner, expected):
     run = analysed([at(0.1, outer, 0.2), at(0.15, inner, 0.1)])
     assert reasons(run) == expected
-    assert set(warnings(run)) == run.ledger.incidental_messages
+    assert "lost-event" not in {verdict.kind for verdict in run.verdicts_except(INCIDENTAL)}
     assert len(warnings(run)) == len(expected)
     assert run.ledger.missed_outages == []
 
@@ -112,7 +140,7 @@ def test_the_cut_of_an_empty_socket_has_no_recovery():
 
 def test_an_unplug_that_stays_in_the_queue_is_a_missed_outage():
     run = analysed([at(0.599, PUSH), at(0.599, UNPLUG)])
-    assert [fault.without_effect for fault in run.ledger.missed_outages] == [NOT_EXECUTED]
+    assert [fault.without_effect for fault in run.ledger.missed_outages] == [Obstacle.NOT_EXECUTED]
     assert len(warnings(run)) == 1
 
 
@@ -126,13 +154,13 @@ def test_only_a_heal_that_changes_a_link_is_a_repair():
 def test_a_fault_at_exact_rest_is_no_evidence(fault):
     event = at(0.2, fault, 0.1)
     run = analysed([event], **UPRIGHT)
-    assert reasons(run) == [RESTED]
+    assert reasons(run) == [Obstacle.RESTED]
     assert run.ledger.missed_outages == []
     assert reasons(analysed([at(0.1, PUSH), event], **UPRIGHT)) == []
 
 
 def test_a_later_push_does_not_make_a_fault_at_rest_count():
-    assert reasons(analysed([at(0.1, MOTOR, 0.1), at(0.4, PUSH)], **UPRIGHT)) == [RESTED]
+    assert reasons(analysed([at(0.1, MOTOR, 0.1), at(0.4, PUSH)], **UPRIGHT)) == [Obstacle.RESTED]
 
 
 def test_constant_loss_and_a_fault_that_ends_the_rest_count():
@@ -145,7 +173,7 @@ def test_a_fault_of_a_holder_needs_sideways_motion():
     pytest.importorskip("mujoco")
     fault = at(0.2, MOTOR | {"joint": "left_hip_roll"}, 0.02)
     still = {"body.initial_left_m_s": 0.0}
-    assert reasons(analysed([fault], "biped", **still)) == [RESTED_SIDEWAYS]
+    assert reasons(analysed([fault], "biped", **still)) == [Obstacle.RESTED_SIDEWAYS]
     assert (
         reasons(analysed([at(0.1, PUSH | {"direction_deg": 90.0}), fault], "biped", **still)) == []
     )
@@ -178,7 +206,7 @@ def test_removing_a_fault_without_effect_leaves_the_motion_unchanged(settings):
             expected = analysed(others, **settings).trajectory.angles_rad
             assert np.array_equal(run.trajectory.angles_rad, expected), (seed, fault)
             seen.add(fault.without_effect)
-    assert seen >= set(Obstacle) - {Obstacle.EMPTY_SOCKET}
+    assert seen >= {*MASKS, Obstacle.NO_BURST}
 
 
 @pytest.mark.slow

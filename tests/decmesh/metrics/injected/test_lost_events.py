@@ -8,7 +8,7 @@ from msgspec import structs
 
 from decmesh.cli.scenarios import check
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.injected.lost_events import event_warnings, lost_event_lines
+from decmesh.metrics.injected.lost_events import event_warnings, ignored_events
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
@@ -132,8 +132,8 @@ UNPLUGGED = Departure(1, "unplugged")
 def test_an_unplug_is_lost_if_its_board_keeps_running(timeline, lost_s):
     events = [(tick, event) for tick, at_tick in timeline.items() for event in at_tick]
     unplugs = [knee("unplug", tick / 1000) for tick, event in events if isinstance(event, Unplug)]
-    lines = lost_event_lines(load("paper", list(settings(*unplugs))), events, complete=True)
-    assert list(lines) == [
+    lost = ignored_events(load("paper", list(settings(*unplugs))), events, complete=True)
+    assert [each.message for each in lost] == [
         f"the event at {at_s} s (knee: unplug requested) had no effect: the board kept running"
         for at_s in lost_s
     ]
@@ -156,9 +156,9 @@ def test_an_outage_must_begin_in_time_and_last_as_requested(departed, plugged, a
     later = (departed, UNPLUGGED), (plugged, Plug(1)), (admitted, Admission(1, 2))
     timeline = [(1000, Unplug(1)), *sorted((e for e in later if e[0]), key=lambda e: e[0])]
     scenario = load("paper", [f"event=[{knee('unplug', 1.0)}]"])
-    lines = list(lost_event_lines(scenario, timeline, complete=True))
+    lines = [each.message for each in ignored_events(scenario, timeline, complete=True)]
     assert [reason in line for line in lines] == ([True] if reason else [])
-    assert not list(lost_event_lines(load("paper"), timeline, complete=True)), "a live command"
+    assert not list(ignored_events(load("paper"), timeline, complete=True)), "a live command"
 
 
 def test_a_plug_after_an_abandoned_unplug_is_not_timed():
