@@ -13,6 +13,7 @@ def load(
     body_tables: tuple[Any, ...],
     load_tables: tuple[Any, ...],
     engine_tables: tuple[Any, ...],
+    memo_tables: tuple[Any, ...] | None,
     /,
     *model_methods: Callable[..., object],
 ) -> object: ...

@@ -12,6 +12,7 @@ other force changes its rate beyond rounding. An equality constraint would be so
 
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
+from hashlib import sha256
 from typing import Any
 
 import numpy as np
@@ -66,12 +67,25 @@ class CompiledModel(ABC):
         self.positions, self._rests = data.qpos[extra:], model.qpos_spring[extra:]
         self.rates, self.accelerations = data.qvel, data.qacc
         self.forces, self.wrenches = data.qfrc_applied, data.xfrc_applied
+        self.state = data.qpos, data.qvel, data.qacc_warmstart
+        """All that one step passes on to the next."""
         self._evaluated_state: bytes | None = None
         """The positions and rates of a reusable evaluation. Every edit of the model clears it."""
 
     @abstractmethod
     def evaluate(self) -> None:
         """Update the quantities that MuJoCo derives from the state, such as the mass matrix."""
+
+    def digest(self, time_s: float, steps: int) -> bytes:
+        """Return a hash of all parameters that affect `step` with these arguments."""
+        model = self._model
+        saved = np.zeros(mujoco.mj_sizeModel(model), np.uint8)
+        model.opt.timestep = time_s
+        try:
+            mujoco.mj_saveModel(model, None, saved)
+        finally:
+            model.opt.timestep = self._step_s
+        return sha256(saved.tobytes() + steps.to_bytes(8)).digest()
 
     def hold(self, coordinate: int, *, held: bool = True) -> None:
         """Keep the rate of a coordinate constant, or free it again."""

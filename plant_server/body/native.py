@@ -19,6 +19,7 @@ from plant_server.body.native_engines import BipedEngine, BuiltInEngine, Engine,
 from plant_server.body.native_rows import DriveRow, JointRow, PushRow, Status, WrenchRow
 from plant_server.body.platform import Axis, Platform
 from plant_server.body.spring import NO_SPRING, Spring
+from plant_server.body.step_memo import is_memoised
 from plant_server.body.support import LEVEL, Support
 from plant_server.body.table import blank, pack, unpack
 from plant_server.body.waveforms import Waveforms
@@ -83,6 +84,7 @@ class NativeBody:
         loads = engine.body.loads
         self._tables = _body_tables(engine)
         self._load_tables = _load_tables(loads, disturbances, platform)
+        self._memo = engine.memo(self._tables.support) if is_memoised() else None
         self.capsule = body_core.load(
             engine.body.chain.c_fields,
             engine.settings,
@@ -91,6 +93,7 @@ class NativeBody:
             self._tables,
             self._load_tables,
             engine.tables,
+            self._memo,
             *engine.model_methods,
         )
 
@@ -107,6 +110,8 @@ class NativeBody:
         body.rotors_nm = tables.rotors_nm.tolist()
         self._store_loads(status.contact_count)
         self._engine.store(status, tables.braked, tables.joints, tables.springs)
+        if isinstance(self._engine, BipedEngine) and self._memo and self._memo.memory.is_stale[0]:
+            self._engine.body.model.evaluate()
 
     def _store_loads(self, contact_count: int) -> None:
         tables, disturbances = self._load_tables, self._disturbances

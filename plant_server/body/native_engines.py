@@ -21,6 +21,7 @@ from plant_server.body.native_rows import (
 )
 from plant_server.body.spring import NO_SPRING, Spring
 from plant_server.body.stance import Stance
+from plant_server.body.step_memo import MemoTables, memo_tables
 from plant_server.body.stops import StoppedBody
 from plant_server.body.table import blank, layout, pack, unpack
 
@@ -101,6 +102,9 @@ class BuiltInEngine:
             blank(ImpactRow, parts * body.substeps if stops else 0),
         )
 
+    def memo(self, _support: "array[float]") -> None:
+        """Return no tables: a step of this engine is about as fast as a lookup."""
+
     def store(
         self, status: Status, braked: bytearray, joints: bytearray, springs: bytearray
     ) -> None:
@@ -125,6 +129,13 @@ class BuiltInEngine:
             body._stuck = {i for i, row in enumerate(rows) if row.stuck}
             sliding = unpack(Spring, springs)
             body._joint_springs.update({i: sliding[i] for i in body._friction_nm})
+
+
+def _step_inputs(body: "FreeBody | BipedBody") -> tuple[Any, ...]:
+    """Return the arrays on which a MuJoCo step depends. Brakes and springs are in the model."""
+    model = body.model
+    digest = bytearray(model.digest(body._tick_s, body._steps))
+    return digest, *model.state, model.forces, model.wrenches
 
 
 def _joint_row(body: Body, i: int) -> JointRow:
@@ -168,6 +179,12 @@ class FreeEngine(_MujocoEngine):
             *(model.forces, model.reactions, model.wrenches),
         )
 
+    def memo(self, support: "array[float]") -> MemoTables:
+        """Return the tables for `step_and_evaluate` in `c/free_body.c`, which moves the support."""
+        model = self.body.model
+        outputs = *model.state, model.forces, model.accelerations, model.reactions, support
+        return memo_tables((*_step_inputs(self.body), support), outputs)
+
     def store(self, status: Status, *_unchanged: bytearray) -> None:
         """Copy the engine's own state back to the body."""
         body, tables = self.body, self.tables
@@ -198,6 +215,16 @@ class BipedEngine(_MujocoEngine):
             *(model.wrenches, model.readings, model.corners_m, model.rotations),
             pack(SegmentFrame, model.segment_frames),
         )
+
+    def memo(self, _support: "array[float]") -> MemoTables | None:
+        """Return the tables for `BipedModel.step`, or None if a joint is braked.
+
+        Such a joint is pinned after MuJoCo has evaluated the state, so the next step also depends
+        on the state before that.
+        """
+        model = self.body.model
+        outputs = *model.state, model.readings, model.corners_m, model.rotations
+        return None if any(self.braked) else memo_tables(_step_inputs(self.body), outputs)
 
     def store(self, status: Status, *_unchanged: bytearray) -> None:
         """Copy the engine's own state back to the body."""

@@ -78,12 +78,24 @@ static void read_state(biped_body_t *body) {
   public->status->diverged = true;
 }
 
+/* A step begins with the quantities that MuJoCo has derived from the state, which a copy lacks. */
+static bool evaluate_and_step(free_body_t *body) {
+  if (body->memo.is_stale != NULL && *body->memo.is_stale) {
+    PyObject *result = PyObject_CallFunction(body->model.step, "di", body->base.tick_s, 0);
+    if (result == NULL)
+      return false;
+    Py_DECREF(result);
+    *body->memo.is_stale = false;
+  }
+  return mujoco_step(body, body->base.tick_s);
+}
+
 static bool integrate(body_t *base, const double *torques_nm) {
   biped_body_t *body = (biped_body_t *)base;
   mujoco_apply_torques(&body->free, torques_nm);
   if (base->loads.acting || *body->loaded)
     apply_loads(body);
-  if (!mujoco_step(&body->free, base->tick_s))
+  if (!mujoco_memoised(&body->free, base->tick_s, evaluate_and_step))
     return false;
   read_state(body);
   mujoco_check_motion(base);
@@ -91,6 +103,7 @@ static bool integrate(body_t *base, const double *torques_nm) {
 }
 
 bool biped_body_step(simulated_body_t *public, int64_t tick, const double *torques_nm) {
+  ((free_body_t *)public)->tick = tick;
   return tick < 0 || body_advance((body_t *)public, tick, torques_nm, integrate);
 }
 

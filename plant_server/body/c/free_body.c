@@ -54,7 +54,20 @@ static void apply_loads(free_body_t *body) {
 }
 
 bool mujoco_step(free_body_t *body, double time_s) {
+  body->model.step_s = time_s / body->base.substeps;
   return succeeded(PyObject_CallFunction(body->model.step, "di", time_s, body->base.substeps));
+}
+
+bool mujoco_memoised(free_body_t *body, double time_s, bool (*compute)(free_body_t *)) {
+  /* A step also sets the model's time step, on which contacts depend. A copy cannot do that. */
+  if (body->model.step_s != time_s / body->base.substeps)
+    return compute(body);
+  if (memo_recall(&body->memo, body->tick))
+    return true;
+  if (!compute(body))
+    return false;
+  memo_store(&body->memo, body->tick);
+  return true;
 }
 
 static support_t accelerate_support(free_body_t *body, double after_s) {
@@ -149,15 +162,21 @@ void mujoco_check_motion(body_t *body) {
   }
 }
 
+/* `MujocoModel.step` notices by itself that a copied step has outdated its evaluation. */
+static bool step_and_evaluate(free_body_t *body) {
+  body_t *base = &body->base;
+  if (!(base->support->moves ? step_with_support(body) : mujoco_step(body, base->tick_s)))
+    return false;
+  mujoco_pin_braked_joints(body);
+  return succeeded(PyObject_CallNoArgs(body->model.evaluate));
+}
+
 static bool integrate(body_t *base, const double *torques_nm) {
   free_body_t *body = (free_body_t *)base;
   mujoco_apply_torques(body, torques_nm);
   if (base->loads.acting || body->ankle->loaded)
     apply_loads(body);
-  if (!(base->support->moves ? step_with_support(body) : mujoco_step(body, base->tick_s)))
-    return false;
-  mujoco_pin_braked_joints(body);
-  if (!succeeded(PyObject_CallNoArgs(body->model.evaluate)))
+  if (!mujoco_memoised(body, (base->support->moves ? 0.5 : 1.0) * base->tick_s, step_and_evaluate))
     return false;
   read_state(body);
   mujoco_check_motion(base);
@@ -165,6 +184,7 @@ static bool integrate(body_t *base, const double *torques_nm) {
 }
 
 bool free_body_step(simulated_body_t *public, int64_t tick, const double *torques_nm) {
+  ((free_body_t *)public)->tick = tick;
   return tick < 0 || body_advance((body_t *)public, tick, torques_nm, integrate);
 }
 

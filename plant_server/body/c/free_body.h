@@ -4,6 +4,7 @@
 #include "table.h"
 
 #include "body.h"
+#include "step_memo.h"
 
 enum { TRANSLATION, TILT, SLIP, LIFT, TIP, ANKLE };
 #define WRENCH_SIZE 6
@@ -15,6 +16,7 @@ typedef struct {
   PyObject *step, *evaluate;
   double *positions, *rates, *accelerations, *forces, *reactions, *wrenches;
   int wrench_size; /* of all rows together */
+  double step_s;   /* MuJoCo's time step, once it has made a step for this body; else 0. */
 } model_t;
 
 typedef struct { /* `FreeJointRow` */
@@ -33,11 +35,15 @@ typedef struct {
   model_t model;
   free_joint_t *joints;
   ankle_t *ankle;
+  step_memo_t memo;
+  int64_t tick;
 } free_body_t;
 
 /* `MujocoBody`, which the body with two legs shares. */
 void mujoco_apply_torques(free_body_t *body, const double *torques_nm);
 bool mujoco_step(free_body_t *body, double time_s);
+/* Call `compute`, whose steps span `time_s` each, or copy its results from the memo. */
+bool mujoco_memoised(free_body_t *body, double time_s, bool (*compute)(free_body_t *));
 void mujoco_pin_braked_joints(free_body_t *body);
 void mujoco_check_motion(body_t *body);
 

@@ -145,12 +145,12 @@ static int read_body(biped_body_t *biped, PyObject *arguments) {
   free_body_t *free_body = &biped->free;
   body_t *body = &free_body->base;
   platform_t *platform = &body->platform;
-  PyObject *linkage, *joints, *loads, *engine;
-  if (!PyArg_ParseTuple(arguments, "O(didip)(pi)(pdd)OOO|OO", &linkage, &body->tick_s,
+  PyObject *linkage, *joints, *loads, *engine, *memo;
+  if (!PyArg_ParseTuple(arguments, "O(didip)(pi)(pdd)OOOO|OO", &linkage, &body->tick_s,
                         &body->substeps, &body->fallen_below_m, &body->stop_count,
                         &body->has_friction, &body->loads.acting, &body->loads.contact_count,
                         &platform->moves, &platform->tilt.offset, &platform->translation.offset,
-                        &joints, &loads, &engine, &free_body->model.step,
+                        &joints, &loads, &engine, &memo, &free_body->model.step,
                         &free_body->model.evaluate) ||
       !load_linkage(linkage, &body->chain))
     return 0;
@@ -162,7 +162,7 @@ static int read_body(biped_body_t *biped, PyObject *arguments) {
     take_biped_body(biped, engine);
   else
     take_built_in(body, engine);
-  return !PyErr_Occurred();
+  return !PyErr_Occurred() && (memo == Py_None || load_step_memo(memo, &free_body->memo));
 }
 
 PyObject *load_body(PyObject *Py_UNUSED(module), PyObject *arguments) {
