@@ -22,6 +22,7 @@ from tests.bench import (
     growth,
     in_c,
     loss,
+    passing_claims,
     path,
     plant,
     plot,
@@ -72,13 +73,14 @@ GROUPS = {
     "commands": commands.times,
     "batches": commands.batches,
     "study": study_cpu.group,
+    "claims": passing_claims.group,
     "answer": time_to_answer.group,
     "search": fault_search.group,
     "peaks": commands.memory,
     "knobs": turning.decmesh_group,
     "knobs-bare": turning.bare_zenoh_group,
 }
-ON_REQUEST = {"batches", "study", "answer", "peaks", "loss", "knobs", "knobs-bare"}
+ON_REQUEST = {"batches", "study", "claims", "answer", "peaks", "loss", "knobs", "knobs-bare"}
 """Groups that are measured only when they are named."""
 
 

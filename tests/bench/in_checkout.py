@@ -136,6 +136,15 @@ def _study(name: str, variation: str, seeds: str, *settings: str) -> dict[str, f
     return {"cpu_s": _children_cpu_s()}
 
 
+def _passing_test(name: str, *settings: str) -> dict[str, float]:
+    """Measure a whole test in one worker. It must pass."""
+    with TemporaryDirectory() as folder:
+        command = [sys.executable, "-m", "decmesh", "test", name, "--workers", "1"]
+        command += ["--out", f"{folder}/test", *(f"--set={setting}" for setting in settings)]
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+    return {"cpu_s": _children_cpu_s()}
+
+
 def _stress_sample(name: str, engine: str, count: str) -> dict[str, float]:
     """Measure seeded outages of a stress test, with their longer runs, in this process."""
     faults, runner, subjects, trial = (
@@ -181,6 +190,7 @@ def _stress_sample(name: str, engine: str, count: str) -> dict[str, float]:
 JOBS = {
     "stress-sample": _stress_sample,
     "study": _study,
+    "passing-test": _passing_test,
     "ticks": _ticks,
     "ring": _ring,
     "trajectory": _trajectory,
