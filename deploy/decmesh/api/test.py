@@ -2,9 +2,10 @@
 
 # ruff: noqa: PT028 - `test` is not a pytest function
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from os import PathLike, fspath
 
+from decmesh.acceptance.folders import scenario_names
 from decmesh.acceptance.results import TestResult
 from decmesh.acceptance.runs import TEST_RUNS
 from decmesh.acceptance.specification import Specification, reject_resolved
@@ -34,7 +35,8 @@ def test(
         assert decmesh.test("robot.toml")
 
     Args:
-        *scenarios: Names of built-in scenarios, TOML files or `decmesh.Scenario` objects, or lists.
+        *scenarios: Names of built-in scenarios, TOML files, folders of them or `decmesh.Scenario`
+            objects, or lists. A warning names the TOML files that a folder's test skips.
         set: Overrides by key, as for `--set`. A class object must come from an importable module.
         seed: Overrides `run.seed`, which also seeds the search.
         time_s: Start no run after this wall-clock time. An unfinished test never passes.
@@ -52,7 +54,8 @@ def test(
     """
     with naming_arguments():
         deadline = deadline_after(in_key_unit("time_s", time_s))
-        specs = [_specification(each, set, seed) for group in scenarios for each in listed(group)]
+        given = (each for group in scenarios for each in listed(group))
+        specs = [_specification(one, set, seed) for each in given for one in _expanded(each)]
         if not specs:
             reject("no scenario to test; pass at least one, e.g. decmesh.test('robot.toml')")
         with open_sweep(TEST_RUNS, out, scheduler, workers, name=folder_name(specs)) as sweep:
@@ -66,6 +69,12 @@ def test(
 
 # Otherwise pytest would collect it from a module that imports it by name.
 test.__test__ = False  # type: ignore[attr-defined]
+
+
+def _expanded(scenario: Source) -> Sequence[Source]:
+    if isinstance(scenario, EditableScenario):
+        return [scenario]
+    return scenario_names(fspath(scenario), warn_at_call)
 
 
 def _noted(source: WrittenScenario) -> WrittenScenario:

@@ -5,7 +5,6 @@
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
-from shlex import quote
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -27,6 +26,7 @@ from decmesh.cli.terminal import (
 )
 from decmesh.progress import PlainConsole, err
 from protocol.process.exit_codes import ExitCode
+from protocol.process.shell import quote_path
 from protocol.process.streams import one_line
 from protocol.robot.scenario import ScenarioError
 
@@ -38,7 +38,9 @@ EXIT_CODES = {"pass": ExitCode.OK, "fail": ExitCode.VIOLATED, "inconclusive": Ex
 COLOURS = {"pass": "green", "fail": "red", "inconclusive": "yellow"}
 ScenariosArgument = Annotated[
     list[str],
-    typer.Argument(metavar="FILE...", help="Scenario files, or names of built-in scenarios."),
+    typer.Argument(
+        metavar="FILE...", help="Scenario files, folders of them, or built-in scenarios."
+    ),
 ]
 
 
@@ -75,17 +77,24 @@ def test(
         suite = Suite(specs, sweep, partial(_print_check, err if as_json else out))
         result = suite.run(deadline)
     if not result.complete:
-        log(f"to resume, repeat the command with --out {quote(str(result.folder))}")
+        log(f"to resume, repeat the command with --out {quote_path(result.folder)}")
     _write_and_print(result, junit, as_json=as_json)
     raise suite.interruption or typer.Exit(EXIT_CODES[result.status])
 
 
 def _specifications(names: Sequence[str], settings: Sequence[str]) -> "list[Specification]":
     """Validate all scenarios. Raises one `ScenarioError` with the errors of all."""
-    specs, errors = [], []
+    from decmesh.acceptance.folders import scenario_names
+
+    files, specs, errors = [], [], []
     for name in dict.fromkeys(names):
         try:
-            specs.append(_specification(name, settings))
+            files += scenario_names(name, lambda note: log(one_line(note)))
+        except ScenarioError as error:
+            errors.append(error)
+    for file in dict.fromkeys(files):
+        try:
+            specs.append(_specification(file, settings))
         except ScenarioError as error:
             errors.append(error)
     if len(errors) > 1:
