@@ -133,7 +133,9 @@ def _print_report(
     def write() -> list[Path]:
         if junit is None:
             return []
-        report.write_junit(suite.verdicts, junit, name=f"decmesh conform {joint}")
+        report.write_junit(
+            suite.verdicts, junit, name=f"decmesh conform {joint}", times_s=suite.times_s
+        )
         return [junit]
 
     renderables = report.verdict_table(suite.verdicts), report.summary_line(suite)

@@ -5,6 +5,7 @@ The analysis is imported on use, so that the processes of a run start without wa
 
 from collections.abc import Callable, Sequence
 from pathlib import Path
+from time import monotonic
 from typing import TYPE_CHECKING
 
 from decmesh.cli.options.requirements import write_junit
@@ -59,12 +60,16 @@ def with_junit(
     launch: Callable[..., RunOutcome], options: GateOptions, folder: Path, on_summary: OnSummary
 ) -> RunOutcome:
     """Run, then write the file of `--junit`, if any."""
+    started_s = monotonic()
     outcome, path = launch(folder, on_summary=on_summary), options.junit
     if path is None:
         return outcome
+    from decmesh.tabular.junit import sharing_time
+
+    cases = sharing_time(_junit_cases(outcome, options), monotonic() - started_s)
     name = outcome.finished.summary["scenario"]
     try:
-        write_junit(_junit_cases(outcome, options), path, name=f"decmesh run {name}")
+        write_junit(cases, path, name=f"decmesh run {name}")
     except FailedError as error:  # The result is still printed.
         log(str(error))
         return outcome.with_code(outcome.code or error.code)

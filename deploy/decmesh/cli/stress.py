@@ -4,6 +4,7 @@ from argparse import ArgumentTypeError
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
+from time import monotonic
 from typing import TYPE_CHECKING, Annotated, Literal, NoReturn
 
 import typer
@@ -30,6 +31,7 @@ from decmesh.failure import writing
 from decmesh.launch.preload import preloading
 from protocol.process.durations import duration_s
 from protocol.process.exit_codes import ExitCode
+from protocol.process.shell import quote_path
 
 if TYPE_CHECKING:
     from decmesh.scenario.reading import WrittenScenario
@@ -186,8 +188,9 @@ def stress(
     test = StressTest(_edited_scenario(scenario, overrides, require), options)
     _check_strict_rows(test, strict=strict)
     _protect_input(test, junit)
+    started_s = monotonic()
     result = _run(test, out_folder, scheduler, workers, deadline_after(time_s))
-    _write_and_print(result, junit, strict=strict, as_json=as_json)
+    _write_and_print(result, junit, monotonic() - started_s, strict=strict, as_json=as_json)
     if not result.complete:
         _end_unfinished(test, result, strict=strict)
     _end(result, strict=strict, as_json=as_json)
@@ -199,7 +202,8 @@ def _end_unfinished(test: "StressTest", result: "StressResult", *, strict: bool)
 
     if test.interruption is not None:
         stop_with_hint(counted(result.runs, "run"), result.folder)
-    log(f"the time limit was reached; to resume, repeat the command with --out {result.folder}")
+    folder = quote_path(result.folder)
+    log(f"the time limit was reached; to resume, repeat the command with --out {folder}")
     violated = any(claim.finding for claim in result.claims)
     code = strict_code(ExitCode.OK, strict=strict, warned=result.has_findings, violated=violated)
     raise typer.Exit(code or ExitCode.INCONCLUSIVE)
@@ -218,9 +222,9 @@ def _end(result: "StressResult", *, strict: bool, as_json: bool) -> NoReturn:
 
 
 def _write_and_print(
-    result: "StressResult", junit: Path | None, *, strict: bool, as_json: bool
+    result: "StressResult", junit: Path | None, wall_s: float, *, strict: bool, as_json: bool
 ) -> None:
-    from decmesh.tabular.junit import JunitCase
+    from decmesh.tabular.junit import JunitCase, sharing_time
     from decmesh.tolerance.output import write_results
     from decmesh.tolerance.views.junit import junit_cases
     from decmesh.tolerance.views.result_text import UNFINISHED
@@ -230,7 +234,7 @@ def _write_and_print(
         with writing(result.folder):
             files += write_results(result)
         if junit is not None:
-            cases = list(junit_cases(result, strict=strict))
+            cases = sharing_time(junit_cases(result, strict=strict), wall_s)
             if not result.complete:
                 cases.append(JunitCase("stress", "the test finished", "failure", UNFINISHED))
             write_junit(cases, junit, name=f"decmesh stress {result.scenario}")

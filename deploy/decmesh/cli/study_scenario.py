@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from pathlib import Path
 from statistics import fmean
+from time import monotonic
 from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import typer
@@ -129,11 +130,12 @@ def study(
         ) as sweep,
         preloading(_import_figure),
     ):
+        started_s = monotonic()
         if optimise is None:
             sweep.run(request.points)
         else:
             best = _optimise(request, sweep, runs)
-    _finish(request, sweep, best, junit, as_json=as_json)
+    _finish(request, sweep, best, junit, monotonic() - started_s, as_json=as_json)
 
 
 def _finish(
@@ -141,17 +143,22 @@ def _finish(
     sweep: "Study",
     best: "tuple[Point, float] | None",
     junit: Path | None,
+    wall_s: float,
     *,
     as_json: bool,
 ) -> None:
     """Print and write the results. Raises `typer.Exit` unless the study succeeded."""
+    from decmesh.tabular.junit import sharing_time
+
     strict, allow, _ = sweep.options
     try:
         _print_results(request, sweep, best, as_json=as_json)
     finally:
         if junit is not None:
             cases = _junit_cases(request, sweep, best, [*allow] if strict else None)
-            write_junit(cases, junit, name=f"decmesh study {request.scenario}")
+            write_junit(
+                sharing_time(cases, wall_s), junit, name=f"decmesh study {request.scenario}"
+            )
     close_study(sweep, violated=_is_violated(request, sweep, best))
 
 

@@ -1,6 +1,6 @@
 """Conformance results as a terminal table, as JSON and as JUnit XML."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -50,9 +50,13 @@ def summary_line(suite: ConformanceSuite) -> str:
     return f"{counts}; torque response time: median {p50_ms:.2f} ms, p99 {p99_ms:.2f} ms"
 
 
-def write_junit(verdicts: Sequence[Verdict], path: Path, *, name: str) -> None:
+def write_junit(
+    verdicts: Sequence[Verdict], path: Path, *, name: str, times_s: Mapping[str, float]
+) -> None:
     """Write JUnit XML with one test case per clause. Raises OSError."""
-    write_cases([_junit_case(verdict) for verdict in verdicts], path, name=name)
+    cases = map(_junit_case, verdicts)
+    timed = [case._replace(time_s=times_s.get(case.name, 0.0)) for case in cases]
+    write_cases(timed, path, name=name)
 
 
 def _junit_case(verdict: Verdict) -> JunitCase:

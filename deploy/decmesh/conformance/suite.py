@@ -5,6 +5,7 @@ Complete scenarios run last, and only if nothing else has failed.
 """
 
 from collections.abc import Callable, Iterator
+from time import monotonic
 from typing import NamedTuple
 
 from decmesh.conformance.clauses import CLAUSES, Clause, Role, run_clause
@@ -63,6 +64,8 @@ class ConformanceSuite:
     ) -> None:
         self.robot = robot
         self.verdicts: list[Verdict] = []
+        self.times_s: dict[str, float] = {}
+        """The wall-clock time of each clause, by name. A shared script counts for the first."""
         self._run_script = run_script
         self._tolerance = tolerance
         self._script_runs: dict[ScriptBuilder, tuple[Script, ScriptRun] | None] = {}
@@ -118,7 +121,7 @@ class ConformanceSuite:
         return verdict
 
     def _check(self, clause: Clause, skip_reason: str) -> Verdict:
-        verdict = Verdict(clause, ClauseResult.NOT_TRIED, skip_reason)
+        verdict, started_s = Verdict(clause, ClauseResult.NOT_TRIED, skip_reason), monotonic()
         if not skip_reason:
             if clause.builder not in self._script_runs:
                 script = clause.builder(self.robot)
@@ -129,5 +132,6 @@ class ConformanceSuite:
             )
             if result is not None:
                 verdict = check_clause(clause, *result, tolerance=self._tolerance)
+        self.times_s[clause.name] = monotonic() - started_s
         self.verdicts.append(verdict)
         return verdict

@@ -1,7 +1,7 @@
 """Test results as JUnit XML, which continuous integration services display."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Literal, NamedTuple
 from xml.etree import ElementTree as ET
@@ -25,11 +25,21 @@ class JunitCase(NamedTuple):
     details: str = ""
     output: Sequence[str] = ()
     """Lines for `system-out`, whatever the outcome."""
+    runs: int = 1
+    """Its weight in `sharing_time`."""
+    time_s: float = 0.0
 
 
 def checked_case(group: str, name: str, problem: str, output: Sequence[str] = ()) -> JunitCase:
     """Return a case that fails if there is a problem."""
     return JunitCase(group, name, "failure" if problem else "passed", problem, output=output)
+
+
+def sharing_time(cases: Iterable[JunitCase], time_s: float) -> list[JunitCase]:
+    """Divide a wall-clock time among cases whose runs overlap, in proportion to their `runs`."""
+    cases = list(cases)
+    runs = sum(case.runs for case in cases) or 1
+    return [case._replace(time_s=time_s * case.runs / runs) for case in cases]
 
 
 def write_cases(cases: Sequence[JunitCase], path: Path, *, name: str) -> None:
@@ -41,14 +51,16 @@ def write_cases(cases: Sequence[JunitCase], path: Path, *, name: str) -> None:
         "failures": str(outcomes.count("failure")),
         "errors": "0",
         "skipped": str(outcomes.count("skipped")),
+        "time": f"{sum(case.time_s for case in cases):.3f}",
     }
     suite = ET.Element("testsuite", counts)
     for case in cases:
         attributes = {"classname": _xml_text(case.group), "name": _xml_text(case.name)}
-        element = ET.SubElement(suite, "testcase", attributes)
+        element = ET.SubElement(suite, "testcase", attributes, time=f"{case.time_s:.3f}")
         if case.outcome != "passed":
             reason = ET.SubElement(element, case.outcome, message=_xml_text(case.message))
-            reason.text = _xml_text(case.details) or None
+            # Some services show only the text, and others only the attribute.
+            reason.text = _xml_text("\n".join(filter(None, [case.message, case.details]))) or None
         lines = [case.message, *case.output] if case.outcome == "passed" else case.output
         if output := "\n".join(filter(None, lines)):
             ET.SubElement(element, "system-out").text = _xml_text(output)

@@ -1,6 +1,7 @@
 """The results of a stress test as JUnit cases."""
 
 from collections.abc import Iterator, Sequence
+from math import ceil
 from pathlib import Path
 
 from decmesh.tabular.junit import CaseStatus, JunitCase
@@ -35,12 +36,12 @@ def _cases(result: StressResult, finding_status: CaseStatus) -> Iterator[JunitCa
     for row in result.tolerance:
         name, message = result_text.row_name(row), result_text.row_result(row, result.longest_s)
         if row.scenario is None:
-            yield JunitCase("tolerance", name, "passed" if row.runs else "skipped", message)
+            status: CaseStatus = "passed" if row.runs else "skipped"
+            details = ""
         else:
             status = finding_status if row.is_basic else "passed"
-            yield JunitCase(
-                "tolerance", name, status, message, _details(row.messages, row.scenario)
-            )
+            details = _details(row.messages, row.scenario)
+        yield JunitCase("tolerance", name, status, message, details, runs=row.runs)
     if result.loss is not None:
         yield _loss_case(result.loss, finding_status)
     if result.bursts is not None:
@@ -53,30 +54,31 @@ def _claim_case(claim: ClaimResult) -> JunitCase:
     message, finding = f"{claim.status}: {claim_text.claim_result(claim)}", claim.finding
     details = _details(finding.messages, finding.scenario) if finding else ""
     status: CaseStatus = "passed" if claim.status == "holds" else "failure"
-    return JunitCase("tolerate", claim.claim, status, message, details)
+    return JunitCase("tolerate", claim.claim, status, message, details, runs=claim.runs)
 
 
 def _loss_case(loss: LossResult, finding_status: CaseStatus) -> JunitCase:
     name, message = f"{result_text.loss_name(loss)} on every link", result_text.loss_result(loss)
+    runs = sum(point.runs for point in loss.curve)
     if (finding := loss.finding) is None:
-        return JunitCase("loss", name, "skipped" if loss.tolerated is None else "passed", message)
+        status: CaseStatus = "skipped" if loss.tolerated is None else "passed"
+        return JunitCase("loss", name, status, message, runs=runs)
     message = f"Fails with {'; '.join(finding.faults)}. {message}"
-    return JunitCase(
-        "loss", name, finding_status, message, _details(finding.messages, finding.scenario)
-    )
+    details = _details(finding.messages, finding.scenario)
+    return JunitCase("loss", name, finding_status, message, details, runs=runs)
 
 
 def _search_cases(
     search: SearchResult, longest_s: float, finding_status: CaseStatus
 ) -> Iterator[JunitCase]:
     name, message = result_text.search_space(search, longest_s), result_text.search_result(search)
+    runs = ceil(search.plans / max(len(search.findings), 1))
     if not search.findings:
-        yield JunitCase("search", name, "passed" if search.plans else "skipped", message)
+        yield JunitCase("search", name, "passed" if runs else "skipped", message, runs=runs)
     for finding in search.findings:
         details = _details([message, *finding.messages], finding.scenario)
-        yield JunitCase(
-            "search", finding.scenario.stem, finding_status, "; ".join(finding.faults), details
-        )
+        faults = "; ".join(finding.faults)
+        yield JunitCase("search", finding.scenario.stem, finding_status, faults, details, runs=runs)
 
 
 def _details(messages: Sequence[str], file: Path) -> str:
