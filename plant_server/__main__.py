@@ -3,7 +3,6 @@
 import argparse
 import json
 import os
-import shlex
 import sys
 from collections import Counter
 from collections.abc import Sequence
@@ -33,6 +32,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.process.os_errors import DESCRIPTORS_MIN, allow_descriptors, run_main
 from protocol.process.rig_folder import describe_rig, registered
 from protocol.process.scenario_loader import load
+from protocol.process.shell import command_line, quote_path
 from protocol.process.start_hints import deployed_board_command
 from protocol.process.stop_signals import (
     StoppedError,
@@ -89,7 +89,7 @@ def board_command(scenario: str, settings: Sequence[str], joint: str) -> str:
     deployed = deployed_board_command(joint)
     if deployed is not None:
         return deployed
-    return shlex.join(["decmesh", "board", joint, *_board_options(scenario, settings)])
+    return command_line(["decmesh", "board", joint, *_board_options(scenario, settings)])
 
 
 def _board_options(scenario: str, settings: Sequence[str]) -> list[str]:
@@ -188,7 +188,7 @@ def _log(line: str) -> None:
 def _unchecked_warnings_line(spool: Path | None) -> str:
     command = "decmesh run SCENARIO --by-hand"
     if spool is not None and spool.is_file():
-        command = shlex.join(["decmesh", "recover", str(spool)])
+        command = f"decmesh recover {quote_path(spool)}"
     return f"warnings are not checked here; to check them, use {command}"
 
 

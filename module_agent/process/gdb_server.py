@@ -6,7 +6,6 @@
 3. If GDB detaches or its connection ends, its breakpoints are removed and the run continues.
 """
 
-import shlex
 import socket
 import sys
 from contextlib import suppress
@@ -25,6 +24,7 @@ from module_agent.mcu.probe import ATTACH_DEBUGGER
 from module_agent.process.gdb_connection import GdbConnection, is_readable
 from module_agent.process.log_display import LogDisplay
 from protocol.process.exit_codes import ExitCode
+from protocol.process.shell import command_line, quote_path
 
 HOST = "127.0.0.1"
 EXITED, EXITED_WITH_ERROR = "W00", "W01"
@@ -182,4 +182,4 @@ def _gdb_command(elf: Path, port: int) -> str:
     """Return a command that connects. Reproducible builds name their sources by relative paths."""
     sources = elf.absolute().parent.parent if elf.absolute().parent.name == "build" else ROOT
     connect = f"target remote {HOST}:{port}"
-    return shlex.join(["gdb-multiarch", str(elf), "-d", str(sources), "-ex", connect])
+    return f"gdb-multiarch {quote_path(elf)} {command_line(['-d', str(sources), '-ex', connect])}"

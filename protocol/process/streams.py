@@ -28,6 +28,8 @@ _CONTROL_CHARACTERS = re.compile(
     "[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]"
 )
 """Characters that move the cursor, colour, hide or reverse text, except tab and newline."""
+_WORD = re.compile(r"""(?:"'"|(?<!\w)'[^']*'|[^ ])+ ?| """)
+"""A word with its space, so that no row starts with one. An apostrophe opens no quotation."""
 _STRICT = ("strict", "surrogateescape")
 """Python's default handlers for encoding errors, unless `PYTHONIOENCODING` sets another."""
 
@@ -54,11 +56,11 @@ def printable_json(text: str) -> str:
 def padded_to_wrap(line: str, width: int, cells: Callable[[str], int] = len) -> str:
     """Insert spaces so that a terminal of this width wraps the line between words.
 
-    Unlike line breaks, spaces leave a command in the line intact when it is copied. `cells`
-    measures the width of a word.
+    Unlike line breaks, spaces leave a command in the line intact when it is copied. Quoted text
+    counts as one word, because a space would change it. `cells` measures the width of a word.
     """
     padded, column = "", 0
-    for word in re.findall(r"[^ ]+ ?| ", line):  # With its space, so that no row starts with one.
+    for word in _WORD.findall(line):
         size = cells(word)
         if width - column < size <= width:
             padded, column = padded + " " * (width - column), 0

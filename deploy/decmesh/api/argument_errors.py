@@ -1,6 +1,7 @@
 """Errors in terms of Python arguments. The code that raises them is shared with the commands."""
 
 import re
+import shlex
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -28,7 +29,8 @@ _TEXT = r"(?P<quoted>'[^']*'|\"[^\"]*\")|(?P<part>table|loss|bursts)\b"
 _FLAG = re.compile(
     rf"(?<!\S)--(?P<flag>{'|'.join(ARGUMENTS)})(?![\w/-])(?: (?:{_NUMBER}|{_TEXT}))?"
 )
-_SETTINGS = re.compile(r"--set [\w.*]+=[^\s,;]+(?: --set [\w.*]+=[^\s,;]+)*")
+_SETTING = r"--set (?:[\w.*]+=[^\s,;'\"\\]+|'[\w.*]+=[^']+')(?![^\s,;.])"
+_SETTINGS = re.compile(rf"{_SETTING}(?: {_SETTING})*")
 
 
 @contextmanager
@@ -54,7 +56,7 @@ def _argument(match: re.Match[str]) -> str:
 
 
 def _settings(match: re.Match[str]) -> str:
-    pairs = (setting.split("=", 1) for setting in match[0].split()[1::2])
+    pairs = (setting.split("=", 1) for setting in shlex.split(match[0])[1::2])
     items = (
         f"{key!r}: {value if re.fullmatch(_NUMBER, value) else repr(value)}" for key, value in pairs
     )

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from rich.console import Group
-from rich.table import Table
+from rich.table import Column, Table
 from rich.text import Text
 
 from decmesh.cli import doctor_checks
@@ -17,6 +17,7 @@ from decmesh.launch.folders import RUNS
 from decmesh.scenario.load import load
 
 SCENARIO = "paper"
+GAP = 2
 STYLES = {"ok": "green", "mind": "yellow", "wrong": "bold red"}
 LABELS = {"ok": "ok", "mind": "warning", "wrong": "error"}
 CONCLUSIONS = {
@@ -54,16 +55,24 @@ def can_run(checks: Sequence[Check]) -> bool:
 
 
 def report(checks: Sequence[Check]) -> Group:
-    """Return a table of the results and their fixes, followed by a conclusion."""
-    table = Table.grid(padding=(0, 2, 0, 0))
+    """Return the results and their fixes in columns, followed by a conclusion.
+
+    A fix can contain a command, so it gets no line breaks; print it without cropping.
+    """
+    label_width = max(len(LABELS[check.verdict]) for check in checks) + GAP
+    indent = label_width + max(len(check.about) for check in checks) + GAP
+    lines: list[Table | Text] = []
     for check in checks:
-        style = STYLES[check.verdict]
-        table.add_row(Text(LABELS[check.verdict], style), Text(check.about), Text(check.found))
+        style, row = STYLES[check.verdict], Table.grid(Column(width=indent), Column())
+        label = Text.assemble((LABELS[check.verdict].ljust(label_width), style), check.about)
+        row.add_row(label, Text(check.found))
+        lines.append(row)
         if check.do:
-            table.add_row("", "", Text(f"fix: {check.do}", style))
+            fix = f"{'':{indent}}fix: {check.do}"
+            lines.append(Text(fix, style, no_wrap=True, overflow="ignore"))
     verdicts = {check.verdict for check in checks}
     worst = next(verdict for verdict in ("wrong", "mind", "ok") if verdict in verdicts)
-    return Group(table, Text(), Text(CONCLUSIONS[worst], STYLES[worst]))
+    return Group(*lines, Text(), Text(CONCLUSIONS[worst], STYLES[worst]))
 
 
 def _network_checks() -> Iterator[Check]:

@@ -28,6 +28,7 @@ from module_agent.mcu.build import find_compiler
 from module_agent.mcu.cores import McuError, require_extra
 from protocol.edits import board_edits, edits_text
 from protocol.process.interpreter import module_command
+from protocol.process.shell import quote_path
 from protocol.process.streams import child_environment
 
 Verdict = Literal["ok", "mind", "wrong"]
@@ -250,7 +251,7 @@ def rig_files() -> Check:
         "rig files",
         "mind",
         message,
-        f"they are harmless; to remove them: rm {' '.join(map(str, stale))}",
+        f"they are harmless; to remove them: rm {' '.join(map(quote_path, stale))}",
     )
 
 

@@ -21,5 +21,5 @@ def doctor(as_json: JsonOption = False) -> None:
     if as_json:
         print_json({"fit": diagnosis.can_run(checks), "checks": checks})
     else:
-        out.print(diagnosis.report(checks), highlight=False)
+        out.print(diagnosis.report(checks), highlight=False, crop=False)
     raise typer.Exit(ExitCode.OK if diagnosis.can_run(checks) else ExitCode.UNFIT)

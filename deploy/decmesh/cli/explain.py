@@ -1,7 +1,6 @@
 """`decmesh explain`: the events that make a run fail."""
 
 from pathlib import Path
-from shlex import quote
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -16,6 +15,7 @@ from decmesh.launch.allocator import free_finished_runs, retain_freed_memory
 from decmesh.launch.folders import RUNS
 from decmesh.progress import progress
 from protocol.process.exit_codes import ExitCode
+from protocol.process.shell import quote
 from protocol.process.streams import one_line
 
 if TYPE_CHECKING:

@@ -1,7 +1,6 @@
 """`decmesh firmware`: copy the C firmware or a template into a folder, and build it."""
 
 import re
-import shlex
 import sys
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -18,6 +17,7 @@ from decmesh.cli.terminal import JsonOption, SetOption, log, print_json, print_t
 from decmesh.failure import FailedError, writing
 from module_agent.mcu.cores import CORE_FLAGS, BuildResourceError, CoreName, McuError, require_extra
 from protocol.process.exit_codes import ExitCode
+from protocol.process.shell import quote_path
 
 if TYPE_CHECKING:
     from module_agent.mcu.compiler import Compilation
@@ -117,7 +117,7 @@ def firmware(
     if built:
         print_table(_table(built))
     if folder is not None and template is not None:
-        command = f"decmesh run {shlex.quote(str(folder / 'robot.toml'))}"
+        command = f"decmesh run {quote_path(folder / 'robot.toml')}"
         if template == "serial":
             joint = "knee" if scenario is None else "JOINT"
             log(f"Flash the chip, then run: {command} --set board.{joint}.serial.port=PORT")

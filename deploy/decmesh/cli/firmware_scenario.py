@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 from decmesh.cli.terminal import log
 from module_agent.mcu.cores import McuError
 from module_agent.step.sources import Sources, read_sources
+from protocol.process.shell import quote_path
 from protocol.robot.scenario import Scenario
 
 SCENARIO_FILE = "robot.toml"
@@ -69,7 +70,8 @@ def folder_scenario(folder: Path) -> str | None:
     with suppress(McuError):  # The build reports it.
         units = {read_sources(Path(board["source"])).units for board in boards}
         if units - {read_sources(folder).units}:
-            log(f"Building all of {folder}; for the files that a run builds, use --scenario {file}")
+            option = f"--scenario {quote_path(file)}"
+            log(f"Building all of {folder}; for the files that a run builds, use {option}")
     return None
 
 

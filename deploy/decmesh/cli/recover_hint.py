@@ -2,17 +2,17 @@
 
 from contextlib import suppress
 from pathlib import Path
-from shlex import quote
 
 from decmesh.cli.terminal import log
 from decmesh.launch.processes import SPOOL
 from decmesh.recording.files import MCAP
+from protocol.process.shell import quote_path
 
 
 def recover_hint(folder: Path) -> str:
     """Return the command that converts the spool in a run folder, and its purpose."""
     return (
-        f"run decmesh recover {quote(str(folder))} to build {MCAP} from the recorded data (--out"
+        f"run decmesh recover {quote_path(folder)} to build {MCAP} from the recorded data (--out"
         " selects another folder)"
     )
 

@@ -1,6 +1,5 @@
 """Prints the result and the files of a finished or stopped run, as text or JSON."""
 
-import shlex
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -21,6 +20,7 @@ from decmesh.cli.terminal import (
 )
 from decmesh.failure import FailedError
 from decmesh.recording.files import MCAP
+from protocol.process.shell import quote_path
 from protocol.process.streams import OutputError
 
 if TYPE_CHECKING:
@@ -59,7 +59,7 @@ def run_and_print(
     report = report and folder / MCAP in outcome.files
     if outcome.stop is not None:
         if report:
-            log(f"a stopped run gets no report; write it with decmesh report {folder}")
+            log(f"a stopped run gets no report; write it with decmesh report {quote_path(folder)}")
         print_stopped(
             [outcome], partial(_print_result, outcome, gate, as_json=as_json, verbose=verbose)
         )
@@ -69,8 +69,7 @@ def run_and_print(
     _print_verdict(outcome, gate, as_json=as_json, verbose=verbose)
     if not as_json:
         if folder / MCAP in outcome.files and _can_explain(outcome.finished):
-            argument = f"./{folder}" if str(folder).startswith("-") else str(folder)
-            print(f"Find the decisive events with: decmesh explain {shlex.quote(argument)}")
+            print(f"Find the decisive events with: decmesh explain {quote_path(folder)}")
         print_files(outcome.files)
     return outcome
 

@@ -16,6 +16,7 @@ from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.pool import worker_pool
 from decmesh.sweep.runner import Experiment, Sweep
 from protocol.process.exit_codes import ExitCode
+from protocol.process.shell import quote_path
 from protocol.process.stop_signals import StoppedError
 
 if TYPE_CHECKING:
@@ -164,7 +165,7 @@ def close_runs(
 
 def stop_with_hint(done: str, folder: Path) -> NoReturn:
     """Print how much of a sweep is done and how to resume it, then raise `StoppedError`."""
-    log(f"{done} completed; to resume, repeat the command with --out {folder}")
+    log(f"{done} completed; to resume, repeat the command with --out {quote_path(folder)}")
     raise StoppedError
 
 

@@ -11,6 +11,7 @@ from decmesh.cli.unused_keys import note_unused_keys
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 from protocol.process.scenario_loader import is_resolved
+from protocol.process.shell import set_options
 from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.scenario import Scenario, ScenarioError, lockstep_overrides
 
@@ -131,8 +132,8 @@ def _read_tunable(name: str, settings: list[str]) -> "tuple[WrittenScenario, Sce
     except RecursionError as error:
         raise ScenarioError(f"{name}: tables or arrays are nested too deeply") from error
     if scenario.realtime is not None:
-        options = " --set ".join(lockstep_overrides(scenario.rig.transport))
-        line = f"{name}: tuning does not support realtime mode; add --set {options}"
+        options = set_options(lockstep_overrides(scenario.rig.transport))
+        line = f"{name}: tuning does not support realtime mode; add {options}"
         raise FailedError(ExitCode.BAD_INPUT, line)
     for note in replaced_list_notes(name, settings):
         log(note)

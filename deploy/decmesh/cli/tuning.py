@@ -2,7 +2,6 @@
 
 import errno
 import os
-import shlex
 import sys
 import tomllib
 from collections.abc import Collection, Iterator, Sequence
@@ -29,6 +28,7 @@ from decmesh.tuning.gains import KINDS, Kind
 from decmesh.tuning.parts_verdicts import PartsVerdict, verify_parts
 from decmesh.tuning.standing import StandingVerdict, Verification
 from decmesh.tuning.tune import Progress, TuningResult, tune_gains
+from protocol.process.shell import quote_path
 from protocol.process.streams import one_line
 from protocol.robot.biped import SIDES
 from protocol.robot.modules import Attach
@@ -169,7 +169,7 @@ def print_written(file: Path, verdicts: Verdicts, *, was_tuned: bool) -> None:
     for line in _verdict_lines(verdicts):
         _print(line)
     command = "run" if verdicts.written.stands else "check" if was_tuned else "tune"
-    _print(f"Wrote {file}. Next: decmesh {command} {shlex.quote(str(file))}")
+    _print(f"Wrote {file}. Next: decmesh {command} {quote_path(file)}")
 
 
 def _case_lines(result: TuningResult) -> list[str]:

@@ -1,6 +1,5 @@
 """Runs a scenario, as separate processes or in-process, and writes its spool to a folder."""
 
-import shlex
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -14,6 +13,7 @@ from decmesh.launch.programs import program_command
 from decmesh.launch.rigs import NoPortsError, claim, remote_boards, running
 from protocol.process import priority
 from protocol.process.exit_codes import ExitCode
+from protocol.process.shell import command_line, quote_path
 from protocol.process.start_hints import deployed_board_command
 from protocol.robot.scenario import Scenario
 
@@ -101,7 +101,7 @@ def _start_lines(processes: Processes) -> Iterator[str]:
     for joint in scenario.rig.commands:
         with writing(processes.folder):
             command = program_command(scenario, joint, file=processes.folder / SCENARIO)
-        yield f"start the program of {joint}: {shlex.join(command)}"
+        yield f"start the program of {joint}: {command_line(command)}"
 
 
 def _built_in_joints(scenario: Scenario) -> list[str]:
@@ -112,7 +112,7 @@ def _built_in_joints(scenario: Scenario) -> list[str]:
 def start_instructions(processes: Processes) -> str:
     """Return instructions for starting the built-in boards of a plant that runs without them."""
     joint, *others = _built_in_joints(processes.scenario)
-    scenario = processes.folder / SCENARIO
+    scenario = quote_path(processes.folder / SCENARIO)
     also = f", and likewise {', '.join(others)}" if others else ""
     deployed = deployed_board_command(joint)
     if priority.FLAG in processes.plant_options:

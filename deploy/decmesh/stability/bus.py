@@ -20,6 +20,7 @@ from decmesh.scenario.bus_forecast import (
 )
 from plant_server.bus.frame_times import frame_time_ns
 from plant_server.bus.links import largest_frame_sizes
+from protocol.process.shell import set_options
 from protocol.robot.bus import AGE_TICKS_MAX, CAN_BIT_RATE_MAX, BusSettings
 from protocol.robot.events import PERFECT
 from protocol.robot.occupancy import scheduled_modules
@@ -105,10 +106,11 @@ def bus_warnings(scenario: Scenario, forecast: BusForecast) -> Iterator[str]:
     stale = [i for i in scenario.built_in if ages[i] > scenario.boards[i].lumped_delay_ticks]
     for i in stale[:NAMED_MAX]:
         key = f"{_board_key(scenario, i)}.lumped_delay_ms"
+        fix = set_options([f"{key}={ages[i] * tick_ms:.12g}"])
         yield (
             f"{key}: {scenario.boards[i].lumped_delay_ticks * tick_ms:g} is too short for the bus,"
-            f" so {scenario.joints[i]} acts on stale data; use --set"
-            f" {key}={ages[i] * tick_ms:.12g}, which the stability analysis assumes"
+            f" so {scenario.joints[i]} acts on stale data; use {fix},"
+            " which the stability analysis assumes"
         )
     election = scenario.election
     omits = forecast.overloaded or scenario.bus.every_ticks > 1
@@ -144,7 +146,7 @@ def _remedies(scenario: Scenario, bus: BusSettings) -> str:
     remedies += ["lower bus.background_load"] * (bus.background_load > 0.0)
     remedies.append("choose another bus.kind")
     if overrides := overload_fix(scenario):
-        remedies.insert(0, "use " + " ".join(f"--set {override}" for override in overrides))
+        remedies.insert(0, f"use {set_options(overrides)}")
     return ", or ".join(remedies)
 
 

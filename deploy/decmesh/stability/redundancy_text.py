@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterator
 
 from decmesh.stability.redundancy import Redundancy
-from decmesh.stability.rounds import set_options
+from protocol.process.shell import set_options
 from protocol.robot.scenario import Scenario
 
 NAMES_MAX = 32

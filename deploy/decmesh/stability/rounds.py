@@ -5,7 +5,6 @@ during a run, so each link counts with its longest delay. Cuts made by events ar
 ignored. A bus adds delay and jitter to each link.
 """
 
-import shlex
 from collections.abc import Iterator
 from itertools import groupby
 from typing import NamedTuple
@@ -24,6 +23,7 @@ from decmesh.stability.election_network import (
     rounds_needed,
 )
 from plant_server.bus.links import largest_frame_sizes
+from protocol.process.shell import set_options
 from protocol.robot.compact_limits import ROUND_MAX
 from protocol.robot.events import PERFECT, LinkChange, LinkRepair, with_changes
 from protocol.robot.link_conditions import late_ticks_max
@@ -107,11 +107,6 @@ def election_remedy(scenario: Scenario, *, after_fault: bool = False) -> str:
 
 def _most_rounds(scenario: Scenario) -> int:
     return rounds_after_fault(scenario) or round_advice(scenario).rounds_needed or 0
-
-
-def set_options(overrides: tuple[str, ...]) -> str:
-    """Format overrides as options for a shell."""
-    return " ".join(f"--set {shlex.quote(override)}" for override in overrides)
 
 
 def round_overrides(scenario: Scenario, rounds: int) -> Iterator[str]:

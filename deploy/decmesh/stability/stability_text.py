@@ -7,8 +7,8 @@ from rich import box
 from rich.table import Table
 
 from decmesh.stability.cuts import OSCILLATION_MIN_HZ, CutStability
-from decmesh.stability.rounds import set_options
 from decmesh.stability.stability import Bounds, JointStability, ModuleStability, Stability
+from protocol.process.shell import set_options
 from protocol.robot.gains import upright_gains
 from protocol.robot.hardware import ServoGains
 from protocol.robot.scenario import BoardSettings, Scenario

@@ -25,6 +25,7 @@ from decmesh.scenario.ticks import whole_ticks
 from decmesh.scenario.writing import toml
 from decmesh.stability.damping import MARGIN
 from decmesh.stability.parts import Parts, add_typical_parts
+from protocol.process.shell import quote
 from protocol.process.streams import one_line
 from protocol.robot.biped import PITCH_JOINTS, SEGMENTS
 from protocol.robot.failsafe import LATEST_RULES
@@ -209,7 +210,7 @@ def _gains_advice(chain: SagittalChain, choice: Attempt, other: Attempt) -> str:
     others = ",".join(
         segment.joints[0].name for segment in chain.segments if segment is not lightest
     )
-    fewer = f", or lock its joint with --joints {others}" if others else ""
+    fewer = f", or lock its joint with --joints {quote(others)}" if others else ""
     return f"{problem}; check the inertia of the segment above {lightest.joints[0].name}{fewer}"
 
 

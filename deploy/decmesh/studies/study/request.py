@@ -15,6 +15,7 @@ from decmesh.studies.study import design
 from decmesh.studies.study.design import DesignError, KeyGroup, Point, Sampling, ValueRange
 from decmesh.studies.study.overlaps import overlap_warnings
 from decmesh.studies.study.source import StudySource, load_source
+from protocol.process.shell import set_options
 from protocol.robot.scenario import lockstep_overrides
 
 
@@ -83,10 +84,8 @@ def check_request(request: StudyRequest) -> None:
     """Validate the scenario and the measures. Raises `ScenarioError` or `OptionError`."""
     scenario = load_source(request.scenario, request.settings)
     if scenario.realtime is not None:
-        options = " --set ".join(lockstep_overrides(scenario.rig.transport))
-        raise OptionError(
-            f"studies run in-process and do not support realtime; add --set {options}"
-        )
+        options = set_options(lockstep_overrides(scenario.rig.transport))
+        raise OptionError(f"studies run in-process and do not support realtime; add {options}")
     check_in_process(scenario)
     available = measure_names(scenario)
     for name in request.measured:
