@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
 
 from protocol.process.exit_codes import ExitCode
 
@@ -16,6 +17,10 @@ class FailedError(Exception):
     def __init__(self, code: int, line: str) -> None:
         super().__init__(line)
         self.code = code
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Let a worker send the error, whatever arguments a subclass takes."""
+        return type(self).__new__, (type(self), *self.args), vars(self)
 
 
 def write_failure(path: Path | str, error: OSError, option: str = "--out") -> FailedError:

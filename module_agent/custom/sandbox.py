@@ -20,6 +20,7 @@ from typing import Any
 
 from module_agent.custom.assignments import Assigner, Assignment
 from module_agent.custom.board_modules import BoardModules, SourceOnlyLoader, board_modules
+from module_agent.custom.calls import ON_ERROR, call_counter
 from module_agent.custom.validation import valid_torque, valid_vote
 from module_agent.firmware.config import BoardConfig, Source
 from module_agent.firmware.controller import FaultError, Round, ServoInput, Vote
@@ -36,6 +37,8 @@ FAILURES = (Exception, SystemExit)
 
 def fault(code: FaultCode, error: BaseException) -> FaultError:
     """Wrap an exception of custom code in a `FaultError` with a summary and a traceback."""
+    if (on_error := ON_ERROR.get()) is not None:
+        on_error(error)
     custom_frames = _custom_frames(error.__traceback__)
     trace = "".join(traceback.format_exception(type(error), error, custom_frames))
     return FaultError(code, summary="\n".join(summary(error)), trace=trace)
@@ -89,6 +92,7 @@ class _Sandboxed:
     def _call(self, method: str, argument: object) -> Any:
         if self._fault is not None:
             raise self._fault
+        call_counter.begin()
         try:
             function = getattr(self._instance, method)
             if self._modules is None:
@@ -96,6 +100,8 @@ class _Sandboxed:
             return self._modules.call(function, argument)
         except FAILURES as error:
             raise fault(self._fault_code, error) from error
+        finally:
+            call_counter.end()
 
 
 class SandboxedController(_Sandboxed):

@@ -9,7 +9,7 @@ from pathlib import Path
 from traceback import walk_stack
 from typing import Any, Generic, Self
 
-from decmesh.launch.workers import LostWorkError, Result, Work, WorkerPool, raise_lost_work
+from decmesh.launch.workers import LostWorkError, Result, Work, WorkerPool, never, raise_lost_work
 from decmesh.scenario.assigned.capture import AssignedValues
 from decmesh.scenario.assigned.imports import Sources
 from module_agent.assembly import SandboxedParts
@@ -158,6 +158,7 @@ class AssigningPool(Generic[Result]):
         tasks: Iterable[tuple[int, Any]],
         on_result: Callable[[Result], object],
         on_lost: Callable[[Any, LostWorkError], Result] = raise_lost_work,
+        is_overdue: Callable[[], bool] = never,
     ) -> tuple[list[Result], bool]:
         """Run all tasks; see `WorkerPool.run_tasks`."""
         paired = ((self._assignments.of(task[1]), task) for task in tasks)
@@ -165,6 +166,7 @@ class AssigningPool(Generic[Result]):
             paired,
             lambda output: on_result(output[0]),
             lambda pair, error: (on_lost(pair[1], error), set()),
+            is_overdue,
         )
         warn_about_state({name for _, names in outputs for name in names}, self._known_state)
         return [result for result, _ in outputs], is_complete

@@ -15,11 +15,16 @@ import sys
 PR_SET_PDEATHSIG = 1
 
 
+def request_kill() -> None:
+    """Let Linux kill this process when the thread that started it ends, whatever it is doing."""
+    if sys.platform == "linux":
+        ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+
+
 def main() -> None:
     """Request the parent-death signal, then replace this process with the program."""
     parent = os.getppid()
-    if sys.platform == "linux":
-        ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+    request_kill()
     if os.getppid() != parent:
         sys.exit("the launcher exited before the board program started")
     program = sys.argv[1]

@@ -7,9 +7,12 @@ Forking requires a single-threaded process, because a fork inherits the locks of
 not the threads. Otherwise all work is done in this process.
 """
 
+import fcntl
+import gc
 import marshal
 import os
 import signal
+import stat
 import struct
 from collections import deque
 from collections.abc import Callable, Iterator
@@ -22,7 +25,16 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any, TypeVar
 
-from decmesh.launch.workers import can_fork, interrupts_blocked
+from decmesh.launch.exit_with_parent import request_kill
+from decmesh.launch.machine_errors import MachineError, kill_error, machine_checked
+from decmesh.launch.workers import (
+    EXIT_TIMEOUT_S,
+    can_fork,
+    exit_with_parent,
+    interrupts_blocked,
+    kill_process,
+    result_or_error,
+)
 
 Result = TypeVar("Result")
 _NUMBER = struct.Struct("<I")
@@ -62,16 +74,45 @@ def call_isolated(work: Callable[[], Result], timeout_s: float) -> Result | None
     """Call a function in a fork and discard its output; None if it fails, exits or times out.
 
     It is never repeated. A process that cannot fork calls it directly, without a timeout.
+    Raises `MachineError`.
     """
     if current_process().daemon or not can_fork():
-        return _silently(work)
-    connection, process = _start(partial(_silently, work, descriptors=(1, 2)))
+        with machine_checked():
+            return _silently(work)
+    connection, process = _start(partial(_run_isolated, work))
+    result: Result | MachineError | None = None
     try:
-        return connection.recv() if connection.poll(min(timeout_s, POLL_S_MAX)) else None
+        if connection.poll(min(timeout_s, POLL_S_MAX)):
+            result = connection.recv()
     except EOFError:
-        return None
+        process.join(EXIT_TIMEOUT_S)
+        result = kill_error("the process of a run", process.exitcode)
     finally:
-        _stop(connection, process)
+        kill_process(process, with_descendants=result is None)
+        connection.close()
+    if isinstance(result, MachineError):
+        raise result
+    return result
+
+
+def _run_isolated(work: Callable[[], Result]) -> Result | MachineError:
+    exit_with_parent()
+    if signal.getsignal(signal.SIGINT) != signal.SIG_IGN:
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+    # Ctrl-C must also reach the programs that custom code starts, which inherit the mask.
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})
+    gc.freeze()  # The parent's garbage may have buffered output, which it writes itself.
+    return result_or_error(partial(_silently, work, descriptors=(1, 2, *_output_files())))
+
+
+def _output_files() -> Iterator[int]:
+    """Yield the inherited descriptors that write to a file, such as a controller's log."""
+    with suppress(OSError):
+        for descriptor in [int(path.name) for path in Path("/dev/fd").iterdir()]:
+            with suppress(OSError):
+                access = fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_ACCMODE
+                if access == os.O_WRONLY and stat.S_ISREG(os.fstat(descriptor).st_mode):
+                    yield descriptor
 
 
 def _silently(work: Callable[[], Result], descriptors: tuple[int, ...] = ()) -> Result:
@@ -152,6 +193,7 @@ def _stop(connection: "Connection[Any, Any]", process: Any) -> None:
 def _serve(send: Callable[[], None], parent_end: "Connection[Any, Any]") -> None:
     """Run `send` in the fork. The parent handles interrupts."""
     parent_end.close()  # Otherwise a send would block forever after the parent has exited.
+    request_kill()
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.SIG_DFL)
     with suppress(Exception):  # The parent repeats the work and gets the exception then.

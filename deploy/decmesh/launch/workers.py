@@ -3,8 +3,9 @@
 1. Tasks and results are plain values, so results do not depend on the number of cores or on the
    order of completion.
 2. No worker outlives this process, and the pool never waits for a dead worker.
-3. A killed worker is replaced and its task is retried. A task is abandoned if several workers are
-   killed while running it, or if it makes a worker exit.
+3. A worker that a signal ends is replaced and its task is retried. A task is abandoned if it
+   crashes several workers, makes one exit, or hangs in custom code (`call_watch`).
+4. An error of the machine (`machine_errors`) is raised, and never becomes a result.
 """
 
 import os
@@ -14,8 +15,10 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, nullcontext, suppress
+from functools import partial
 from itertools import chain, islice
 from multiprocessing import (
+    current_process,
     get_all_start_methods,
     get_context,
     parent_process,
@@ -25,11 +28,14 @@ from multiprocessing import (
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from types import ModuleType
-from typing import Any, Generic, Protocol, Self, TypeVar
+from typing import Any, Generic, NamedTuple, Protocol, Self, TypeVar
 
 from decmesh.failure import FailedError
-from decmesh.launch import machine
+from decmesh.launch import call_watch, machine
 from decmesh.launch.allocator import retain_freed_memory
+from decmesh.launch.call_watch import CallWatch, WorkerEnd
+from decmesh.launch.exit_with_parent import request_kill
+from decmesh.launch.machine_errors import MachineError, kill_error, machine_checked
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import STOP_SIGNALS, StoppedError
 
@@ -37,6 +43,8 @@ Work = TypeVar("Work")
 Result = TypeVar("Result")
 DEATHS_MAX = 3
 """Number of workers killed while running a task after which the task is abandoned."""
+EXIT_TIMEOUT_S = 10.0
+"""Time allowed for a worker to exit after it has closed its connection."""
 THREAD_EXIT_TIMEOUT_S = 0.05
 """Time allowed for a stopping thread to exit."""
 _FLAGS_FUNCTION = "_args_from_interpreter_flags"
@@ -44,13 +52,22 @@ _FLAGS_LOCK = threading.Lock()
 
 
 class LostWorkError(FailedError):
-    """A task was abandoned because the workers that ran it died."""
+    """A task was abandoned because it ended its worker or hung."""
 
-    def __init__(self, code: int | None = None) -> None:
-        """Build the message. `code` is the exit code of the last worker, if known."""
-        ended = "ended" if code is None else f"ended with code {code}"
-        line = f"a worker {ended}; if there is no traceback above, it may have run out of memory"
+    def __init__(self, line: str) -> None:
         super().__init__(ExitCode.FAILED, line)
+
+
+def never() -> bool:
+    """Return False. This is the default for `is_overdue`."""
+    return False
+
+
+def print_note(line: str) -> None:
+    """Print a line about the workers to standard error, above any progress bar."""
+    from decmesh.progress import err  # noqa: PLC0415 - workers start faster without it
+
+    err.print_line(line)
 
 
 def raise_lost_work(_task: object, error: LostWorkError) -> Any:
@@ -70,14 +87,22 @@ class WorkerPool(Protocol[Work, Result]):
         tasks: Iterable[Work],
         on_result: Callable[[Result], object],
         on_lost: Callable[[Work, LostWorkError], Result] = raise_lost_work,
+        is_overdue: Callable[[], bool] = never,
     ) -> tuple[list[Result], bool]:
         """Run all tasks; return the results in order of completion, and whether they are complete.
 
         A `StoppedError` ends the call early with incomplete results. `on_result` is called with
         each result. `tasks` is consumed lazily, as workers become free. `on_lost` returns a
-        substitute result for an abandoned task; by default, `LostWorkError` is raised.
+        substitute result for an abandoned task; by default, `LostWorkError` is raised. Once
+        `is_overdue` returns true, running tasks are dropped. Raises `MachineError`.
         """
         ...
+
+
+class _Worker(NamedTuple):
+    process: BaseProcess
+    watch: CallWatch
+    is_fork: bool
 
 
 class LocalPool(Generic[Work, Result]):
@@ -89,6 +114,7 @@ class LocalPool(Generic[Work, Result]):
         *,
         import_main: bool = True,
         may_fork: Callable[[Work], bool] | None = None,
+        on_note: Callable[[str], object] = print_note,
     ) -> None:
         """Without `import_main`, workers do not execute the main script, which needs no guard.
 
@@ -96,16 +122,19 @@ class LocalPool(Generic[Work, Result]):
 
         With `may_fork`, the first workers are forks of this process, which need no imports. They
         start on entry and run only the tasks that it accepts; other tasks get a new interpreter.
+        `on_note` receives each place at which custom code hangs, as soon as it is known.
         """
         self._may_fork = may_fork
-        self._forks: set[Any] = set()
         self._work = work
         self._import_main = import_main
-        self._workers: dict[Any, BaseProcess] = {}
+        self._on_note = on_note
+        self._workers: dict[Any, _Worker] = {}
         self._idle: list[Any] = []
         self._busy: dict[Any, tuple[Work, int]] = {}
         """For each busy connection: its task, and the number of workers that died running it."""
         self._workers_max = machine.usable_cores()
+        self._hung: set[tuple[str, str]] = set()
+        self._polled_s = 0.0
 
     def __enter__(self) -> Self:
         if self._may_fork is not None and can_fork():
@@ -114,17 +143,17 @@ class LocalPool(Generic[Work, Result]):
                     self._idle.append(self._fork_worker())
         return self
 
-    def __exit__(self, *_error: object) -> None:
-        for connection in list(self._workers):
-            self._stop_worker(connection)
+    def __exit__(self, *error: object) -> None:
+        self._stop_all(with_descendants=bool(self._busy) or any(error))
 
     def run_tasks(
         self,
         tasks: Iterable[Work],
         on_result: Callable[[Result], object],
         on_lost: Callable[[Work, LostWorkError], Result] = raise_lost_work,
+        is_overdue: Callable[[], bool] = never,
     ) -> tuple[list[Result], bool]:
-        """Run all tasks; see `WorkerPool.do`."""
+        """Run all tasks; see `WorkerPool.run_tasks`."""
         results: list[Result] = []
         todo = ((task, 0) for task in tasks)
         retries: list[tuple[Work, int]] = []
@@ -135,12 +164,17 @@ class LocalPool(Generic[Work, Result]):
                     self._submit(task, deaths)
                 if not self._busy:
                     return results, True
-                for task, deaths, result in self._collect():
-                    if not isinstance(result, LostWorkError):
+                if is_overdue():
+                    self._drop_tasks()
+                    return results, False
+                for task, deaths, result in chain(self._collect(), self._poll()):
+                    if not isinstance(result, LostWorkError | MachineError):
                         results.append(result)
                     elif deaths < DEATHS_MAX:
                         retries.append((task, deaths))
                         continue
+                    elif isinstance(result, MachineError):
+                        raise result
                     else:
                         results.append(on_lost(task, result))
                     on_result(results[-1])
@@ -150,57 +184,121 @@ class LocalPool(Generic[Work, Result]):
     def _submit(self, task: Work, deaths: int) -> None:
         """Send a task to an idle worker, or to a new one."""
         connection = self._idle.pop() if self._idle else self._start_worker()
-        if connection in self._forks and not (self._may_fork and self._may_fork(task)):
+        if self._workers[connection].is_fork and not (self._may_fork and self._may_fork(task)):
             self._stop_worker(connection)
             connection = self._start_worker()
         self._busy[connection] = task, deaths
-        with suppress(BrokenPipeError):  # The worker has died; `_answers` will detect that.
+        with suppress(ConnectionError):  # The worker has died; `_collect` will detect that.
             connection.send(task)
 
-    def _collect(self) -> Iterator[tuple[Work, int, Result | LostWorkError]]:
-        """Wait for a worker; yield each finished task, its death count and its result or error."""
-        ready: list[Any] = wait(list(self._busy))
+    def _collect(self) -> Iterator[tuple[Work, int, Result | LostWorkError | MachineError]]:
+        """Wait briefly; yield each finished task, its death count and its result or error."""
+        ready: list[Any] = wait(list(self._busy), call_watch.POLL_S)
         for connection in ready:
-            task, deaths = self._busy.pop(connection)
             try:
                 result = connection.recv()
+            except (EOFError, OSError):
+                yield self._death(connection)
+            else:
                 self._idle.append(connection)
-            except (EOFError, ConnectionResetError):
-                worker = self._workers.pop(connection)
-                worker.join()
-                connection.close()
-                result = LostWorkError(worker.exitcode)
-                killed = worker.exitcode is not None and worker.exitcode < 0
-                deaths = deaths + 1 if killed else DEATHS_MAX
-            yield task, deaths, result
+                yield self._busy.pop(connection)[0], DEATHS_MAX, result
+
+    def _poll(self) -> Iterator[tuple[Work, int, LostWorkError | MachineError]]:
+        """Yield the tasks that hang, and those whose dead worker has left its pipe to a child."""
+        if time.monotonic() - self._polled_s < call_watch.POLL_S / 2:
+            return
+        self._polled_s = time.monotonic()
+        for connection in list(self._busy):
+            process, watch, _ = self._workers[connection]
+            known_hangs = len(self._hung)
+            if not process.is_alive():
+                if not connection.poll():
+                    yield self._death(connection)
+            elif hang := watch.hang(process.pid or 0):
+                if len(self._hung) > known_hangs:
+                    self._on_note(hang)
+                self._stop_worker(connection, with_descendants=True)
+                yield self._busy.pop(connection)[0], DEATHS_MAX, LostWorkError(hang)
+
+    def _death(self, connection: Any) -> tuple[Work, int, LostWorkError | MachineError]:
+        task, deaths = self._busy.pop(connection)
+        process, watch, _ = self._workers[connection]
+        if process.is_alive():
+            process.join(EXIT_TIMEOUT_S)
+        code, place = process.exitcode, watch.crash_place()
+        self._stop_worker(connection)
+        if code is None or code >= 0:
+            ended = "closed its connection" if code is None else f"ended with code {code}"
+            return task, DEATHS_MAX, LostWorkError(f"a worker {ended} during the run")
+        crash = LostWorkError(f"a worker ended with code {code} ({signal.strsignal(-code)}){place}")
+        return task, deaths + 1, kill_error("a worker", code) or crash
+
+    def _drop_tasks(self) -> None:
+        workers = (self._workers[connection] for connection in self._busy)
+        calls = (watch.stuck_call(process.pid or 0) for process, watch, _ in workers)
+        for call in dict.fromkeys(filter(None, calls)):
+            self._on_note(f"stopped at the time limit: {call}")
+        self._stop_all(with_descendants=True)
 
     def _start_worker(self) -> Any:
-        context = get_context("spawn")
+        context, watch = get_context("spawn"), CallWatch(self._hung)
         parent_end, child_end = context.Pipe()
-        worker = context.Process(target=_serve, args=(self._work, child_end), daemon=True)
-        with _safe_path():
+        arguments = self._work, child_end, watch.worker_end
+        process = context.Process(target=_serve, args=arguments, daemon=True)
+        with child_end, watch.worker_end.stacks, _safe_path(), _children_allowed():
             resource_tracker.ensure_running()  # Starting it unblocks SIGINT, so do that first.
             with interrupts_blocked(), nullcontext() if self._import_main else _main_hidden():
-                worker.start()
-        child_end.close()
-        self._workers[parent_end] = worker
+                process.start()
+                self._workers[parent_end] = _Worker(process, watch, is_fork=False)
         return parent_end
 
     def _fork_worker(self) -> Any:
-        context = get_context("fork")
+        context, watch = get_context("fork"), CallWatch(self._hung)
         parent_end, child_end = context.Pipe()
-        worker = context.Process(target=_serve_in_fork, args=(self._work, child_end), daemon=True)
-        with child_end, interrupts_blocked(STOP_SIGNALS):
-            worker.start()
-            self._workers[parent_end] = worker
-        self._forks.add(parent_end)
+        arguments = self._work, child_end, watch.worker_end
+        process = context.Process(target=_serve_in_fork, args=arguments, daemon=True)
+        with child_end, watch.worker_end.stacks, interrupts_blocked(STOP_SIGNALS):
+            process.start()
+            self._workers[parent_end] = _Worker(process, watch, is_fork=True)
         return parent_end
 
-    def _stop_worker(self, connection: Any) -> None:
-        worker = self._workers.pop(connection)
-        worker.terminate()
-        worker.join()
+    def _stop_all(self, *, with_descendants: bool) -> None:
+        for connection in list(self._workers):
+            self._stop_worker(connection, with_descendants=with_descendants)
+        self._busy.clear()
+        self._idle.clear()
+
+    def _stop_worker(self, connection: Any, *, with_descendants: bool = False) -> None:
+        process, watch, is_fork = self._workers.pop(connection)
+        kill_process(process, with_descendants=with_descendants and not is_fork)
+        watch.close()
         connection.close()
+
+
+def kill_process(process: BaseProcess, *, with_descendants: bool) -> None:
+    """End a process, whose custom code may ignore other signals or have started programs."""
+    if with_descendants and process.is_alive():
+        import psutil  # noqa: PLC0415 - slow to import, and rarely needed
+
+        with suppress(psutil.Error):
+            parent = psutil.Process(process.pid)
+            parent.suspend()  # It must not replace the programs.
+            for descendant in parent.children(recursive=True):
+                with suppress(psutil.Error):
+                    descendant.kill()
+    process.kill()
+    process.join()
+
+
+@contextmanager
+def _children_allowed() -> Iterator[None]:
+    """Let a daemonic process, such as a Dask worker, start workers. They end when it does."""
+    process = current_process()
+    is_daemon, process.daemon = process.daemon, False
+    try:
+        yield
+    finally:
+        process.daemon = is_daemon
 
 
 @contextmanager
@@ -236,17 +334,43 @@ def _drain(tasks: list[Work]) -> Iterator[Work]:
         yield tasks.pop()
 
 
-def _serve_in_fork(work: Callable[[Any], Any], connection: "Connection[Any, Any]") -> None:
+def _serve_in_fork(
+    work: Callable[[Any], Any], connection: "Connection[Any, Any]", watch: WorkerEnd
+) -> None:
     """Serve without the parent's signal handlers. All stop signals are blocked until then."""
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
         signal.signal(signal.SIGHUP, signal.SIG_DFL)
     signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGTERM, signal.SIGHUP})
-    _serve(work, connection)
+    _serve(work, connection, watch)
 
 
-def _serve(work: Callable[[Any], Any], connection: "Connection[Any, Any]") -> None:
-    """Run tasks until this worker is terminated or its parent exits."""
+def _serve(
+    work: Callable[[Any], Any], connection: "Connection[Any, Any]", watch: WorkerEnd
+) -> None:
+    """Run tasks until this worker is killed or its parent exits."""
+    exit_with_parent()
+    watch.install()
+    retain_freed_memory()
+    while True:
+        task = connection.recv()
+        connection.send(result_or_error(partial(work, task)))
+
+
+def result_or_error(work: Callable[[], Result]) -> Result | MachineError:
+    """Call a function, and return an error of the machine as a value for another process."""
+    try:
+        with machine_checked():
+            return work()
+    except MachineError as error:
+        return error
+
+
+def exit_with_parent() -> None:
+    """End this child of `multiprocessing` when its parent ends.
+
+    The thread works on every system, but not while C code holds the GIL.
+    """
     parent = parent_process()
     assert parent is not None
 
@@ -254,10 +378,8 @@ def _serve(work: Callable[[Any], Any], connection: "Connection[Any, Any]") -> No
         parent.join()
         os._exit(ExitCode.STOPPED)
 
+    request_kill()
     threading.Thread(target=watch, daemon=True).start()
-    retain_freed_memory()
-    while True:
-        connection.send(work(connection.recv()))
 
 
 def can_fork() -> bool:

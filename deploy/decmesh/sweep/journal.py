@@ -9,6 +9,7 @@ from typing import Any, Self
 
 from decmesh.failure import FailedError, writing
 from decmesh.launch.folders import CLAIM, new_folder
+from decmesh.launch.machine_errors import is_stored_error
 from protocol.process.exit_codes import ExitCode
 from protocol.process.rig_folder import try_lock
 from protocol.version import RELEASE
@@ -69,7 +70,7 @@ class Journal:
     """Stored results by key. A context manager; raises `FailedError` if the file is unusable."""
 
     def __init__(self, folder: Path) -> None:
-        """Load the journal, skipping truncated or damaged lines."""
+        """Load the journal, skipping damaged lines and stored errors of the machine."""
         self.folder = folder
         self._path = folder / JOURNAL
         self._entries: dict[str, Entry] = {}
@@ -77,15 +78,15 @@ class Journal:
             lines = self._path.read_bytes().split(b"\n")
             for line in lines:
                 with suppress(ValueError, RecursionError):
-                    self._load(json.loads(line))
+                    self._load(json.loads(line), is_result=not is_stored_error(line))
             self._file = self._path.open("a", encoding="utf-8")
         if lines[-1]:
             self._file.write("\n")
 
-    def _load(self, entry: object) -> None:
+    def _load(self, entry: object, *, is_result: bool) -> None:
         if isinstance(entry, dict) and isinstance(writer := entry.pop(WRITER, {}), dict):
             _check_format(self._path, writer)
-            if isinstance(key := entry.pop(DIGEST, None), str):
+            if is_result and isinstance(key := entry.pop(DIGEST, None), str):
                 self._entries[key] = entry
 
     def __enter__(self) -> Self:

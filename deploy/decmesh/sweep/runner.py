@@ -31,6 +31,8 @@ Result = TypeVar("Result")
 FinishedCase = tuple[int, Result, user_inputs.Inputs | None, str]
 """The number of a case, its result, the inputs of its custom code, and its worker's `edits_id`."""
 INPUTS = "custom_inputs"
+GRACE_S = 10.0
+"""The time after the deadline in which running cases can finish, so that their work is kept."""
 version = cache(metadata.version)
 
 
@@ -71,7 +73,7 @@ class Experiment(Generic[Case, Result]):
     """The inverse of `encode`. If it raises KeyError, TypeError or ValueError, the case runs again.
     """
     lost: Callable[[Case, LostWorkError], Result] = raise_lost_work
-    """The result of a case that kills its workers. By default, the sweep fails."""
+    """The result of a case whose custom code hangs or ends its worker. By default, an error."""
     scenario: Callable[[Case], Scenario] | None = None
     """The scenario of a case. It is required if a case can have custom code, and must be picklable.
     """
@@ -92,6 +94,13 @@ class Experiment(Generic[Case, Result]):
     def work(self) -> Callable[[tuple[int, Case]], FinishedCase[Result]]:
         """The function for the worker pool of a `Sweep`."""
         return partial(_run_case, self.task, self.folder_of)
+
+    def lost_result(self, case: Case, error: LostWorkError) -> Result:
+        """Return `lost`, or raise the error if the robot has no code that could have caused it."""
+        scenario = None if self.scenario is None else self.scenario(case)
+        if scenario is not None and not (scenario.rig.sources or scenario.emulated):
+            raise error
+        return self.lost(case, error)
 
     def may_fork(self, numbered_case: tuple[int, Case]) -> bool:
         """Return whether a command can run a case in a fork, which needs it to lack custom code.
@@ -142,13 +151,13 @@ class Sweep(Generic[Case, Result]):
         self.complete = False
         """Whether the last `run` finished without being interrupted."""
         self.deadline: float | None = None
-        """The `time.monotonic` after which no case starts. Running cases still finish.
+        """The `time.monotonic` after which no case starts. Running cases get another `GRACE_S`.
 
         The time to look up stored results is added, so that a resumed sweep gets further.
         """
         self.timed_out = False
         """Whether only the deadline kept the last `run` from finishing."""
-        self._is_stopped = False
+        self._is_stopped = self._is_overdue = False
         self._experiment = experiment
         self._journal = journal
         self._pool = pool
@@ -172,6 +181,7 @@ class Sweep(Generic[Case, Result]):
         """Return the results in the order of `cases`; if interrupted, only the finished ones.
 
         Cases are consumed as workers become free. `on_result` also receives reused results.
+        Raises `MachineError`.
         """
         results: dict[int, Result] = {}
         running: dict[int, tuple[Case, str]] = {}
@@ -208,14 +218,30 @@ class Sweep(Generic[Case, Result]):
 
         def lost(numbered_case: tuple[int, Case], error: LostWorkError) -> FinishedCase[Result]:
             number, case = numbered_case
-            return number, self._experiment.lost(case, error), None, self._edit
+            return number, self._experiment.lost_result(case, error), None, self._edit
 
-        if self._is_stopped:
-            drained = next(pending(), None) is None
-        else:
-            _, drained = self._pool.run_tasks(pending(), finish, lost)
-        self.complete, self.timed_out = drained and not is_cut, drained and is_cut
+        drained = self._drain(pending(), finish, lost)
+        self.complete = drained and not is_cut
+        self.timed_out = self._is_overdue or (drained and is_cut)
         return [results[number] for number in sorted(results)]
+
+    def _drain(
+        self,
+        cases: Iterator[tuple[int, Case]],
+        finish: Callable[[FinishedCase[Result]], None],
+        lost: Callable[[tuple[int, Case], LostWorkError], FinishedCase[Result]],
+    ) -> bool:
+        """Run the cases without a stored result, and return whether all of them have finished."""
+        self._is_overdue = False
+        if self._is_stopped:
+            return next(cases, None) is None
+        if self.deadline is None:
+            return self._pool.run_tasks(cases, finish, lost)[1]
+        return self._pool.run_tasks(cases, finish, lost, self._check_overdue)[1]
+
+    def _check_overdue(self) -> bool:
+        self._is_overdue = self.deadline is not None and monotonic() >= self.deadline + GRACE_S
+        return self._is_overdue
 
     def _stored(self, case: Case, key: str) -> Result | None:
         if (stored := self._journal.find(_edited_key(key, self._edit))) is None:

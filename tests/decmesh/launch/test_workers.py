@@ -13,9 +13,11 @@ import pytest
 
 from decmesh.failure import FailedError
 from decmesh.launch.machine import cores
+from decmesh.launch.machine_errors import MachineError
 from decmesh.launch.workers import LocalPool
+from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import StoppedError
-from tests.decmesh.launch.tasks import die, die_once, has_attribute, square
+from tests.decmesh.launch.tasks import crash, die, die_once, has_attribute, square
 from tests.system.rig import alive, children_of, eventually
 
 pytestmark = pytest.mark.processes
@@ -81,11 +83,18 @@ def test_a_worker_that_is_killed_is_replaced_and_nothing_is_lost(tmp_path: Path)
     assert sorted(results) == list(range(10))
 
 
-def test_task_that_kills_every_worker_is_abandoned() -> None:
-    with pytest.raises(FailedError, match="a worker ended with code -9"):
-        run_in_pool(die, range(10), lambda _: None)
+def test_task_whose_workers_are_all_killed_is_an_error_of_the_machine() -> None:
+    with pytest.raises(MachineError, match="code -9") as error, LocalPool(die) as pool:
+        pool.run_tasks(range(10), print, lambda task, _error: -task)
+    assert error.value.code == ExitCode.PEER_LOST
     assert active_children() == []
-    with LocalPool(die) as pool:
+
+
+def test_task_that_crashes_every_worker_is_abandoned() -> None:
+    with pytest.raises(FailedError, match="a worker ended with code -11"):
+        run_in_pool(crash, range(10), lambda _: None)
+    assert active_children() == []
+    with LocalPool(crash) as pool:
         results, complete = pool.run_tasks(range(10), print, lambda task, _error: -task)
     assert complete
     assert sorted(results) == [-3, 0, 1, 2, 4, 5, 6, 7, 8, 9]

@@ -13,7 +13,7 @@ class Pool:
     def __init__(self, runs_max=10_000):
         self.runs, self._runs_max = 0, runs_max
 
-    def run_tasks(self, tasks, on_result, _on_lost):
+    def run_tasks(self, tasks, on_result, _on_lost, _is_overdue=None):
         for task in tasks:
             if self.runs == self._runs_max:
                 return [], False
@@ -28,7 +28,7 @@ class ModelPool:
     def __init__(self, model):
         self._model = model
 
-    def run_tasks(self, tasks, on_result, _on_lost):
+    def run_tasks(self, tasks, on_result, _on_lost, _is_overdue=None):
         for number, trial in tasks:
             on_result(
                 (number, FAILED if any(map(self._model, trial.plan.faults)) else PASSED, None, None)

@@ -35,7 +35,7 @@ class Robot:
     def falls(self, fault):
         return fault.start_tick <= 1450 < fault.end_tick
 
-    def run_tasks(self, tasks, on_result, _on_lost):
+    def run_tasks(self, tasks, on_result, _on_lost, _is_overdue=None):
         for number, trial in tasks:
             if self.runs == self._runs_max:
                 return [], False

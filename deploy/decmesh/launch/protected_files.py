@@ -1,0 +1,168 @@
+"""Protection of the files that custom code has written, while that code runs a second time.
+
+1. A file that exists is copied to a temporary folder before its first change. From then on, its
+   path leads to the copy. The original is never touched, so the process may be killed at any time.
+2. New files and folders are created as usual, because they replace nothing.
+3. A folder that exists is not removed, and may be created again.
+
+This replaces the functions of Python that take paths. It does not reach other programs or C code,
+and it leaves alone the threads that were running before.
+"""
+
+import builtins
+import gc
+import io
+import os
+import shutil
+import sys
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from functools import wraps
+from pathlib import Path
+from tempfile import mkdtemp
+from typing import Any
+
+DEVICE_FOLDERS = "/dev/", "/proc/", "/sys/"
+_Function = Callable[..., Any]
+
+
+class _Copies:
+    """The copies of one `protected_files` block."""
+
+    def __init__(self) -> None:
+        self.folder: str | None = None
+        self._copies: dict[str, str] = {}
+        self._created: set[str] = set()
+        self._other_threads = set(threading.enumerate()) - {threading.current_thread()}
+        self._inside = threading.local()
+        self.has_ended = False
+
+    def redirected(self, function: _Function, redirect: _Function) -> _Function:
+        """Wrap a function. A library that keeps the wrapper gets the original after the block."""
+
+        @wraps(function)
+        def wrapper(*arguments: Any, **options: Any) -> Any:
+            is_exempt = (
+                self.has_ended
+                or vars(self._inside)
+                or threading.current_thread() in self._other_threads
+                or not arguments
+                or not isinstance(arguments[0], str | bytes | os.PathLike)
+                or any(name.endswith("dir_fd") and fd is not None for name, fd in options.items())
+            )
+            if is_exempt:
+                return function(*arguments, **options)
+            self._inside.active = True
+            try:
+                return redirect(function, *arguments, **options)
+            finally:
+                del self._inside.active
+
+        return wrapper
+
+    def open_file(self, function: _Function, file: Any, *rest: Any, **options: Any) -> Any:
+        """Redirect `open` by its opener, so that the file keeps its name."""
+        opener = options.pop("opener", None) or (lambda path, flags: os.open(path, flags, 0o666))
+        return function(
+            file, *rest, **options, opener=lambda path, flags: self.open_fd(opener, path, flags)
+        )
+
+    def open_fd(
+        self, function: _Function, path: Any, flags: int, *rest: Any, **options: Any
+    ) -> Any:
+        """Redirect `os.open`."""
+        if not flags & (os.O_WRONLY | os.O_RDWR):
+            return self.read(function, path, flags, *rest, **options)
+        is_replaced = flags & os.O_CREAT and flags & (os.O_TRUNC | os.O_EXCL)
+        return function(self._writable(path, copied=not is_replaced), flags, *rest, **options)
+
+    def read(self, function: _Function, path: Any, *rest: Any, **options: Any) -> Any:
+        """Redirect a function that only reads a path."""
+        target = self._copies.get(_real(path), path) if self._copies else path
+        return function(target, *rest, **options)
+
+    def change(self, function: _Function, path: Any, *rest: Any, **options: Any) -> Any:
+        """Redirect a function that changes or removes a file."""
+        return function(self._writable(path), *rest, **options)
+
+    def move(self, function: _Function, source: Any, target: Any, **options: Any) -> Any:
+        """Redirect a rename. A copy may be on another file system."""
+        paths = self._writable(source), self._writable(target, copied=False)
+        return function(*paths, **options) if paths == (source, target) else shutil.move(*paths)
+
+    def make_folder(self, function: _Function, path: Any, *rest: Any, **options: Any) -> None:
+        """Redirect `os.mkdir`."""
+        if (real := _real(path)) in self._created or not Path(real).is_dir():
+            function(path, *rest, **options)
+            self._created.add(real)
+
+    def remove_folder(self, function: _Function, path: Any, *rest: Any, **options: Any) -> None:
+        """Redirect the removal of a folder."""
+        if self._is_new(real := _real(path)) or not Path(real).is_dir():
+            function(path, *rest, **options)
+
+    def _is_new(self, real: str) -> bool:
+        return not self._created.isdisjoint([real, *map(str, Path(real).parents)])
+
+    def _writable(self, path: Any, *, copied: bool = True) -> Any:
+        """Return the path to change instead of `path`."""
+        if (real := _real(path)) in self._copies:
+            return self._copies[real]
+        if not Path(real).exists():
+            self._created.add(real)
+        if self._is_new(real) or not Path(real).is_file() or real.startswith(DEVICE_FOLDERS):
+            return path
+        self.folder = self.folder or mkdtemp(prefix="decmesh-")
+        copy = Path(self.folder, str(len(self._copies)))
+        if copied:
+            # Opened for writing, so that the file does not count as an input of the run.
+            with Path(real).open("r+b") as original, copy.open("wb") as file:
+                shutil.copyfileobj(original, file)
+        self._copies[real] = str(copy)
+        return str(copy)
+
+
+@contextmanager
+def protected_files() -> Iterator[None]:
+    """Keep the Python code in the block from changing or removing existing files."""
+    gc.collect()  # The controllers of the first run may write their files when they are freed.
+    copies = _Copies()
+    with ExitStack() as stack:
+        for table, name, redirect in _redirects(copies):
+            if name in table:
+                stack.callback(table.__setitem__, name, table[name])
+                table[name] = copies.redirected(table[name], redirect)
+        try:
+            yield
+        finally:
+            gc.collect()  # And so may those of this block.
+            copies.has_ended = True
+            if copies.folder is not None:
+                shutil.rmtree(copies.folder, ignore_errors=True)
+
+
+def _redirects(copies: _Copies) -> Iterator[tuple[dict[Any, Any], str | None, _Function]]:
+    """Yield the table and key of each function, and its redirection."""
+    for module in (builtins, io):
+        yield vars(module), "open", copies.open_file
+    yield vars(os), "open", copies.open_fd
+    yield vars(os), "stat", copies.read
+    yield from ((vars(os), name, copies.change) for name in ("remove", "unlink", "truncate"))
+    yield from ((vars(os), name, copies.move) for name in ("rename", "replace"))
+    yield vars(os), "mkdir", copies.make_folder
+    yield vars(os), "rmdir", copies.remove_folder
+    yield vars(shutil), "rmtree", copies.remove_folder
+    with suppress(ImportError):
+        import sqlite3  # noqa: PLC0415 - Python can be built without it
+
+        yield vars(sqlite3), "connect", copies.change
+    # These libraries have kept the original `open` since their import.
+    for module_name, name in (("tarfile", "bltn_open"), ("bz2", "_builtin_open")):
+        yield getattr(sys.modules.get(module_name), "__dict__", {}), name, copies.open_file
+    numpy_openers = getattr(sys.modules.get("numpy.lib._datasource"), "_file_openers", None)
+    yield getattr(numpy_openers, "_file_openers", {}), None, copies.open_file
+
+
+def _real(path: Any) -> str:
+    return os.path.realpath(os.fsdecode(path))
