@@ -7,8 +7,10 @@ control codes must pass unchanged.
 
 import sys
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout
+from contextlib import ExitStack, closing, contextmanager, redirect_stderr, redirect_stdout
+from datetime import timedelta
 from html import escape
+from time import monotonic
 from typing import IO, Any, TextIO, cast
 
 from rich.cells import cell_len
@@ -19,13 +21,14 @@ from rich.progress import (
     Progress,
     ProgressColumn,
     SpinnerColumn,
+    Task,
     TaskProgressColumn,
     TextColumn,
-    TimeRemainingColumn,
 )
 from rich.segment import Segment
 from rich.text import Text
 
+from decmesh.work_count import TimeLeft, WorkCount
 from protocol.process.streams import (
     EscapedText,
     Unescaped,
@@ -100,8 +103,8 @@ def progress(
     note: str = "left; Ctrl-C keeps finished results",
     *,
     threaded: bool = True,
-) -> Iterator[Callable[[float], None]]:
-    """Show a bar with the remaining time. Yield a function that advances it by an amount.
+) -> Iterator[WorkCount]:
+    """Show a bar with the remaining time. Yield its work, which a call advances by an amount.
 
     Unless `threaded`, the bar is redrawn only when it advances, so that the process can fork.
     """
@@ -110,18 +113,21 @@ def progress(
             yield advance
         return
     if not err.is_terminal:
-        yield lambda _done: None
+        yield WorkCount(total)
         return
     columns = (
         TextColumn("{task.description}", markup=False),
         BarColumn(bar_width=20),
         TaskProgressColumn(),
-        TimeRemainingColumn(),
+        _TimeLeftColumn(),
         TextColumn("{task.fields[note]}", style="dim", markup=False),
     )
     with _displayed(*columns, threaded=threaded) as bar:
-        task = bar.add_task(one_line(label), total=total, note=note)
-        yield lambda done: bar.update(task, advance=done, refresh=not threaded)
+        work = WorkCount(total) if threaded else WorkCount(total, bar.refresh)
+        bar.add_task(one_line(label), total=total, note=note, work=work)
+        with closing(work):
+            work.is_polled = threaded
+            yield work
 
 
 @contextmanager
@@ -176,7 +182,23 @@ class _Display(Progress):
     """A progress display that leaves room for the echo of Ctrl-C."""
 
     def get_renderable(self) -> RenderableType:
+        for task in self.tasks:
+            if work := task.fields.get("work"):
+                task.total, task.completed = work.total, work.done
         return Constrain(super().get_renderable(), max(1, err.width - ECHO_COLUMNS))
+
+
+class _TimeLeftColumn(ProgressColumn):
+    """The column of `rich` has no estimate if updates are more than half a minute apart."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._time_left = TimeLeft(monotonic())
+
+    def render(self, task: Task) -> Text:
+        left_s = self._time_left.estimate_s(monotonic(), task.completed, task.total or 0.0)
+        text = "-:--:--" if left_s is None else str(timedelta(seconds=round(min(left_s, 1e9))))
+        return Text(text, style="progress.remaining")
 
 
 class _AboveDisplay:
@@ -235,23 +257,22 @@ def _in_notebook() -> bool:
 
 
 @contextmanager
-def _notebook_bar(label: str, total: float) -> Iterator[Callable[[float], None]]:
+def _notebook_bar(label: str, total: float) -> Iterator[WorkCount]:
     """Show a progress bar below the notebook cell, and remove it on exit."""
     from IPython.display import HTML, display  # noqa: PLC0415 - IPython is available only in notebooks
 
-    def render(done: float) -> Any:
-        return HTML(f'{escape(label)} <progress max="{total}" value="{done}"></progress>')
+    def render() -> Any:
+        return HTML(f'{escape(label)} <progress max="{work.total}" value="{work.done}"></progress>')
 
-    handle, done, steps = display(render(0.0), display_id=True), 0.0, 0
+    def redraw() -> None:
+        nonlocal steps
+        if work.total > 0 and work.done * NOTEBOOK_STEPS >= (steps + 1) * work.total:
+            steps = int(work.done * NOTEBOOK_STEPS / work.total)
+            handle.update(render())
 
-    def advance(amount: float) -> None:
-        nonlocal done, steps
-        done += amount
-        if done * NOTEBOOK_STEPS >= (steps + 1) * total:
-            steps = int(done * NOTEBOOK_STEPS / total)
-            handle.update(render(done))
-
+    work, steps = WorkCount(total, redraw), 0
+    handle = display(render(), display_id=True)
     try:
-        yield advance
+        yield work
     finally:
         handle.update(HTML(""))

@@ -25,6 +25,14 @@ from typing import Any
 ROOT = Path(__file__).parents[2]
 TIMEOUT_S = 300
 WARM_UP = ["run.duration_s=0.2"]
+SAMPLED_CLAIMS = """
+import runpy
+from decmesh.tolerance.{package}claim_spaces import TimedSpace
+required = TimedSpace.required
+TimedSpace.required = lambda space: required(space)[::{stride}]
+runpy.run_module("decmesh", run_name="__main__")
+"""
+"""The command line, with a sample of the runs of each claim. Their order is random."""
 
 
 def measure_in(
@@ -136,10 +144,12 @@ def _study(name: str, variation: str, seeds: str, *settings: str) -> dict[str, f
     return {"cpu_s": _children_cpu_s()}
 
 
-def _passing_test(name: str, *settings: str) -> dict[str, float]:
-    """Measure a whole test in one worker. It must pass."""
+def _passing_test(name: str, stride: str, *settings: str) -> dict[str, float]:
+    """Measure a test in one worker, with every `stride`-th run of its claims. It must pass."""
+    package = "searches." if Path("deploy/decmesh/tolerance/searches").is_dir() else ""
+    program = SAMPLED_CLAIMS.format(package=package, stride=int(stride))
     with TemporaryDirectory() as folder:
-        command = [sys.executable, "-m", "decmesh", "test", name, "--workers", "1"]
+        command = [sys.executable, "-c", program, "test", name, "--workers", "1"]
         command += ["--out", f"{folder}/test", *(f"--set={setting}" for setting in settings)]
         subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
     return {"cpu_s": _children_cpu_s()}

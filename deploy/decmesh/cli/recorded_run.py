@@ -20,9 +20,10 @@ from decmesh.launch.folders import release_claims
 from decmesh.launch.processes import SCENARIO, SPOOL, LaunchWatch, RunFailedError
 from decmesh.launch.run import ANYWHERE, SUMMARY, Placement
 from decmesh.launch.run import run as run_scenario
-from decmesh.progress import abandon_display, tick_progress
+from decmesh.progress import abandon_display, progress, tick_progress
 from decmesh.scenario.messages.stimulus_notes import stimulus_notes
 from decmesh.upgrade.leg_rules import store_leg_rules
+from decmesh.work_count import metered
 from plant_server.session.record import FELL
 from plant_server.session.termination import RUN_ENDS
 from protocol.process.exit_codes import ExitCode
@@ -36,6 +37,8 @@ from protocol.robot.scenario import Scenario
 
 if TYPE_CHECKING:
     from decmesh.metrics.results import FinishedRun
+    from decmesh.recording.arrays import Recording
+    from decmesh.recording.source import RecordSource
 
 OnSummary = Callable[["FinishedRun"], None]
 END_OF_RUN_CODES = {row.code for row in RUN_ENDS}
@@ -168,6 +171,21 @@ def _preload_analysis() -> None:
         import decmesh.text.run_output  # noqa: F401 - loaded ahead of their use
 
 
+def _summarise(
+    source: "RecordSource", recording: "Recording", gate: GateOptions
+) -> "FinishedRun | None":
+    """Judge a run, with a progress bar for the follow-up that this may simulate."""
+    from decmesh.metrics.judging.follow_up import longest_test_ticks
+    from decmesh.metrics.results import summarise_run
+
+    is_gate = bool(gate.strict or gate.junit or source.scenario.requirements)
+    ticks = longest_test_ticks(source.scenario)
+    with progress("verdict", ticks, "left at most") as work, metered(work.start_run(ticks)):
+        return summarise_run(
+            source, recording, strict=gate.strict, allow=gate.allow, is_gate=is_gate
+        )
+
+
 def _write_results(
     folder: Path, reached_tick: int, gate: GateOptions, on_summary: OnSummary | None
 ) -> "tuple[FinishedRun | None, list[Path]]":
@@ -190,13 +208,8 @@ def _write_results(
             store_leg_rules(folder / SCENARIO, source.scenario)
             with results.background_replay(source) as replayed:
                 with tick_progress("summary", source.scenario, reached_tick) as on_tick:
-                    finished = results.summarise_run(
-                        source,
-                        collect(source, on_tick=on_tick),
-                        strict=gate.strict,
-                        allow=gate.allow,
-                        is_gate=bool(gate.strict or gate.junit or source.scenario.requirements),
-                    )
+                    recording = collect(source, on_tick=on_tick)
+                finished = _summarise(source, recording, gate)
                 if finished is not None:
                     if on_summary is not None:
                         on_summary(finished)

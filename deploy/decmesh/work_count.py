@@ -1,0 +1,153 @@
+"""The work that a progress bar counts, including that of unfinished runs in other processes.
+
+One run can take minutes, as the follow-up of emulated chips does. It therefore gets a `TickMeter`:
+a counter in a mapped file, which workers and forks on this machine share with the bar. A run on
+another host counts when it has finished. No result depends on a meter.
+"""
+
+import mmap
+from collections import deque
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from tempfile import NamedTemporaryFile
+from typing import IO, Any
+
+METERS_MAX = 512
+COUNTER_BYTES = 8
+SAMPLE_S = 0.5
+"""The shortest time between two samples for the estimate of the time left."""
+
+
+class TickMeter:
+    """The ticks that one run has simulated. It can be pickled; without a file, it counts alone."""
+
+    def __init__(self, path: str | None = None, row: int = 0) -> None:
+        self._path, self.row = path, row
+        memory: Any = bytearray(METERS_MAX * COUNTER_BYTES)
+        if path is not None:
+            with suppress(OSError, ValueError), open(path, "r+b") as file:  # noqa: PTH123
+                memory = mmap.mmap(file.fileno(), METERS_MAX * COUNTER_BYTES)
+        self._counters = memoryview(memory).cast("q")
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """A worker opens the file before the run, so it is not taken for an input of that run."""
+        return TickMeter, (self._path, self.row)
+
+    @property
+    def ticks(self) -> int:
+        """The count."""
+        return self._counters[self.row]
+
+    @ticks.setter
+    def ticks(self, ticks: int) -> None:
+        self._counters[self.row] = ticks
+
+
+_meter: ContextVar[TickMeter | None] = ContextVar("meter", default=None)
+
+
+@contextmanager
+def metered(meter: TickMeter | None) -> Iterator[None]:
+    """Count the ticks of all simulations in this block, and in its forks."""
+    token = _meter.set(meter)
+    try:
+        yield
+    finally:
+        _meter.reset(token)
+
+
+def count_ticks(ticks: int) -> None:
+    """Add simulated ticks to the meter of the enclosing `metered`, if there is one."""
+    if (meter := _meter.get()) is not None:
+        meter.ticks += ticks
+
+
+class WorkCount:
+    """The finished and the expected work of one bar. Calling it adds finished work."""
+
+    def __init__(self, total: float, on_change: Callable[[], object] = lambda: None) -> None:
+        self.total, self._on_change = total, on_change
+        self._finished = self._highest = 0.0
+        self._running: dict[TickMeter, int] = {}
+        self._file: IO[bytes] | None = None
+        self.is_polled = False
+        """Whether a display reads `done` by itself. Only then do runs get meters."""
+
+    def __call__(self, amount: float) -> None:
+        """Add finished work."""
+        self._finished += amount
+        self._on_change()
+
+    def expect(self, amount: float) -> None:
+        """Add work to the total. A negative amount removes work that is no longer needed."""
+        self.total += amount
+
+    @property
+    def done(self) -> float:
+        """The finished work and the ticks of the running meters. Another thread may read it."""
+        running = sum(min(meter.ticks, ticks) for meter, ticks in self._running.copy().items())
+        self._highest = max(self._highest, self._finished + running)
+        return min(self._highest, self.total)
+
+    def start_run(self, ticks: int) -> TickMeter | None:
+        """Return a meter that counts for up to so many ticks, if the bar can show one."""
+        if not self.is_polled:
+            return None
+        used = {meter.row for meter in self._running}
+        row = next((row for row in range(METERS_MAX) if row not in used), None)
+        if row is None or (path := self._meters_path()) is None:
+            return None
+        meter = TickMeter(path, row)
+        meter.ticks, self._running[meter] = 0, ticks
+        return meter
+
+    def end_run(self, meter: TickMeter | None) -> None:
+        """Stop counting a meter. The caller then adds the run as finished work."""
+        if meter is not None:
+            self._running.pop(meter, None)
+
+    def close(self) -> None:
+        """Remove the file of the meters."""
+        self.is_polled = False
+        if self._file is not None:
+            with suppress(OSError):
+                self._file.close()
+
+    def _meters_path(self) -> str | None:
+        """If the file cannot be written, only finished runs count."""
+        if self._file is None:
+            try:
+                self._file = NamedTemporaryFile(prefix="decmesh-progress-")  # noqa: SIM115
+                self._file.write(bytes(METERS_MAX * COUNTER_BYTES))
+                self._file.flush()
+            except OSError:
+                self.close()
+                return None
+        return self._file.name
+
+
+class TimeLeft:
+    """An estimate from the speed in the later half of the time so far.
+
+    It forgets a slow start and the stored results of a resumed command, and needs no frequent
+    updates.
+    """
+
+    def __init__(self, started_s: float) -> None:
+        self._started_s = started_s
+        self._samples = deque([(started_s, 0.0)])
+        """Times at which the work had advanced, with the work done."""
+
+    def estimate_s(self, now_s: float, done: float, total: float) -> float | None:
+        """Take a sample, and return the time left; None before any progress."""
+        samples = self._samples
+        if done > samples[-1][1] and now_s - samples[-1][0] >= SAMPLE_S:
+            samples.append((now_s, done))
+        middle_s = 0.5 * (self._started_s + samples[-1][0])
+        while len(samples) > 2 and samples[1][0] <= middle_s:  # noqa: PLR2004
+            samples.popleft()
+        first_s, first_done = samples[0]
+        if done <= first_done or now_s - self._started_s < SAMPLE_S:
+            return None
+        return max(total - done, 0.0) * (now_s - first_s) / (done - first_done)
