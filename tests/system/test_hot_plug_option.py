@@ -183,4 +183,5 @@ def test_a_crash_of_a_launched_board_is_no_unplug(tmp_path, end, has_crashed):
     assert [death["joint"] for death in deaths] == ["hip"] * has_crashed
     assert done.returncode == (ExitCode.PEER_LOST if has_crashed else ExitCode.OK)
     assert "add --hot-plug" not in " ".join(done.stdout.split())
+    assert ("hip crashed with signal 6" in done.stderr) == (end == "os.abort()")
     assert json.loads(decmesh("replay", "out", "--json", cwd=tmp_path).stdout)["identical"]

@@ -159,6 +159,8 @@ class Processes:
                 self._next_check_s = now_s + BOARD_CHECK_INTERVAL_S
                 self._check_boards()
                 self.watch.on_poll()
+        if self._under_way:
+            self._check_boards()  # A short run can end before the next check is due.
         return code
 
     def _check_boards(self) -> None:
@@ -170,6 +172,9 @@ class Processes:
             self._reported.add(joint)
             if not self._under_way:
                 self._handle_early_exit(joint, code)
+            if code < 0 and code not in STOP_CODES:  # Such a process prints nothing itself.
+                cause = f"signal {-code}: {signal.strsignal(-code)}"
+                self.watch.on_line(f"{joint} crashed with {cause}")
             has_crashed = "--hot-plug" in self.plant_options and code not in STOP_CODES
             self._report_end(joint, f"its process ended with code {code}", crashed=has_crashed)
 
