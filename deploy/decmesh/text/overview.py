@@ -1,9 +1,12 @@
 """The result of a run for the terminal: termination, warnings, elections and faults."""
 
+import re
 from collections.abc import Callable
 from functools import partial
 from typing import Any
 
+from rich.console import Console
+from rich.containers import Lines
 from rich.table import Table
 from rich.text import Text
 
@@ -28,6 +31,24 @@ MODES = {"twin": "in-process", "processes": "separate processes"}
 COLOURS = {Status.PASS: "green", Status.INCONCLUSIVE: "yellow", Status.FAIL: "red"}
 
 
+class _Advice(Text):
+    """Text that is not wrapped within its `--set` options, so that they can be pasted."""
+
+    OPTIONS = re.compile(r"--set (?:'[^']*'|\S)+(?: --set (?:'[^']*'|\S)+)*")
+    NO_BREAK = "\ue000"
+
+    def wrap(self, console: Console, width: int, **options: Any) -> Lines:
+        def joined(match: re.Match[str]) -> str:
+            return match[0].replace(" ", self.NO_BREAK) if len(match[0]) <= width else match[0]
+
+        text = self.copy()
+        text.plain = self.OPTIONS.sub(joined, self.plain)
+        lines = text.wrap(console, width, **options)
+        for line in lines:
+            line.plain = line.plain.replace(self.NO_BREAK, " ")
+        return lines
+
+
 def labelled_grid() -> Table:
     """Return an empty table with a column of labels and a column of text."""
     grid = Table.grid(padding=(0, 2, 0, 0))
@@ -44,7 +65,7 @@ def overview(
     tick_s = run["simulated_s"] / max(run["ticks"], 1)
     grid.add_row(title, Text(_ending_text(run, tick_s)))
     for warning in warning_lines(RunVerdict(**entry) for entry in run["verdicts"]):
-        grid.add_row("Warning", Text(warning), style="yellow")
+        grid.add_row("Warning", _Advice(warning), style="yellow")
     for result in (RequirementResult(**entry) for entry in run.get("requirements", [])):
         style = None if result.status is Status.PASS else COLOURS[result.status]
         grid.add_row("Requirement", Text(result.message), style=style)
