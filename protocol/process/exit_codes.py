@@ -15,17 +15,17 @@ class ExitCode(IntEnum):
     """Internal error, with a traceback. For `decmesh replay` and `save`: a value differs."""
     BAD_INPUT = 2
     """Invalid command line or scenario, or one that needs a missing optional library such as
-    MuJoCo; nothing was started."""
+    MuJoCo; nothing was started. Also: a Dask worker lacks a file or a package."""
     FELL = 3
     """The body fell. The results and the summary are still written."""
     NO_NETWORK = 4
     """A port is in use, a host name is unknown, or an address is not local to this machine."""
     PEER_LOST = 5
-    """The plant died or does not respond, or a board died.
+    """The plant died or does not respond, a board died, or workers were lost.
 
     A run that continued without the board is complete; `summary.json` lists it in `deaths`."""
     NO_OUTPUT = 6
-    """The output folder is not writable, is full or already contains results, or writing to
+    """A disk is full, the output folder is not writable or already contains results, or writing to
     standard output failed."""
     REPLACED = 7
     """Boards only: the plant assigned the joint to another process."""

@@ -14,6 +14,7 @@ from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.settings import hint
 from decmesh.scenario.specification import specification_notes
+from decmesh.scenario.user_code.controller_check import imports_until
 from decmesh.tolerance.output import folder_name, require_tables, run_with_progress, write_results
 from decmesh.tolerance.plans.claims import Claim, parse_claim
 from decmesh.tolerance.plans.options import StressOptions, deadline_after
@@ -75,7 +76,7 @@ def stress(
         FailedError: An option is invalid, or the folder is in use or cannot be written.
 
     """
-    with naming_arguments():
+    with naming_arguments(), imports_until(deadline_after(in_key_unit("time_s", time_s))):
         source = importable_tables(_with_tables(scenario), set, seed, _texts(require))
         longest, claims = in_key_unit("longest_s", longest_s), _claims(tolerate)
         patterns = tuple(map(str, _texts(rows) if isinstance(rows, Iterable) else [rows]))

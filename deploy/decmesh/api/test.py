@@ -16,6 +16,7 @@ from decmesh.api.sweeps import listed, open_sweep, reject
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
 from decmesh.scenario.reading import WrittenScenario
+from decmesh.scenario.user_code.controller_check import imports_until
 from decmesh.tolerance.plans.options import deadline_after
 
 Source = str | PathLike[str] | EditableScenario
@@ -55,7 +56,8 @@ def test(
     with naming_arguments():
         deadline = deadline_after(in_key_unit("time_s", time_s))
         given = (each for group in scenarios for each in listed(group))
-        specs = [_specification(one, set, seed) for each in given for one in _expanded(each)]
+        with imports_until(deadline):
+            specs = [_specification(one, set, seed) for each in given for one in _expanded(each)]
         if not specs:
             reject("no scenario to test; pass at least one, e.g. decmesh.test('robot.toml')")
         with open_sweep(TEST_RUNS, out, scheduler, workers, name=folder_name(specs)) as sweep:

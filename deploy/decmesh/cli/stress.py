@@ -41,6 +41,15 @@ if TYPE_CHECKING:
 COMBINATIONS = "Combinations, in place of the table and the loss curve"
 
 
+def _limit_imports(context: typer.Context, time_s: float | None) -> float | None:
+    """Apply `--time` to the loading of scenarios too, which imports their custom code."""
+    if time_s is not None:
+        from decmesh.scenario.user_code.controller_check import imports_until
+
+        context.with_resource(imports_until(monotonic() + time_s))
+    return time_s
+
+
 def _duration_s(text: str) -> float:
     try:
         return duration_s(text)
@@ -82,6 +91,7 @@ TimeOption = Annotated[
         "--time",
         metavar="TIME",
         parser=_duration_s,
+        callback=_limit_imports,
         help="Stop after this time, e.g. 30s, and write what is known. Such a test never passes.",
     ),
 ]

@@ -7,11 +7,16 @@ programs, or exit. The separate process shields the caller from all of these.
 import inspect
 import json
 import sys
-from collections.abc import Callable, Mapping
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
+from math import inf
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from decmesh.children import POLL_S, Children
+from decmesh.failure import FailedError
 from module_agent.custom import sandbox
 from module_agent.custom.parameters import parameter_problem
 from module_agent.firmware.config import Source
@@ -23,12 +28,26 @@ from protocol.process.stop_signals import stop_at_end_of_input
 from protocol.process.streams import child_environment, reserve_stdout
 from protocol.robot.scenario import ScenarioError
 
+IMPORT_TIMEOUT_S_MIN = 10.0
+"""The time that an import has even at the deadline, so that a short test is not cut here."""
+_DEADLINE = ContextVar("deadline", default=inf)
+
 
 class ControllerInterface(NamedTuple):
     """The method that a custom class must have, and the name of its argument."""
 
     method: str
     argument: str
+
+
+@contextmanager
+def imports_until(deadline: float | None) -> Iterator[None]:
+    """Make the checks in the block raise `FailedError` after a `deadline` of `time.monotonic`."""
+    token = _DEADLINE.set(inf if deadline is None else deadline)
+    try:
+        yield
+    finally:
+        _DEADLINE.reset(token)
 
 
 def check_in_subprocess(
@@ -48,7 +67,11 @@ def check_in_subprocess(
             on_line=output.append,
             on_error=_log,
         )
+        deadline = max(_DEADLINE.get(), time.monotonic() + IMPORT_TIMEOUT_S_MIN)
         while (code := children.exit_code(source.reference)) is None:
+            if time.monotonic() >= deadline:
+                line = f"{source.path}: its import did not return within the time limit"
+                raise FailedError(ExitCode.INCONCLUSIVE, f"{line}; check its top-level code")
             children.read_output(POLL_S)
     if code != ExitCode.OK or len(output) != 1:
         return (
