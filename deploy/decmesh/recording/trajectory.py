@@ -13,7 +13,8 @@ from numpy.typing import NDArray
 
 from decmesh.launch.native.choice import loop_obstacle
 from decmesh.launch.native.loop import NativeLoop
-from decmesh.launch.twin import Twin, gc_disabled, run_twin
+from decmesh.launch.twin import Twin, gc_disabled
+from decmesh.launch.twin_reports import TwinReports
 from decmesh.recording.block_columns import BlockColumns
 from decmesh.recording.bus_history import BusHistory, BusHistoryBuilder
 from decmesh.recording.chunk import NO_FRAME, RecordChunk, chunked
@@ -39,8 +40,10 @@ from plant_server.spool.facts import substituted_joints
 from plant_server.spool.spool import Spool
 from protocol.robot.events import Event
 from protocol.robot.scenario import Scenario
-from protocol.wire.frames import Report, TorqueFrame
+from protocol.wire.frames import Report, TorqueFrame, decode_report
 
+PART_TICKS = 500
+"""The ticks whose records the Python loop keeps before it converts them to arrays."""
 STATES = ("angles_rad", "rates_rad_s")
 FRAME_FIELDS = {
     "asked_nm": "torque_nm",
@@ -357,9 +360,13 @@ def trajectory(
     reports: Sequence[tuple[int, Report]] = (),
 ) -> Trajectory:
     """Convert the records of an in-process run, including warm-up, to arrays."""
-    builder = TrajectoryBuilder(scenario)
     run = Spool(scenario, {}, [*records], [None] * len(records), [*reports], outcome, complete=True)
-    for chunk in chunked([run]):
+    return _built(scenario, [run])
+
+
+def _built(scenario: Scenario, parts: Iterable[Spool]) -> Trajectory:
+    builder = TrajectoryBuilder(scenario)
+    for chunk in chunked(parts):
         builder.add(chunk)
     return builder.finish()
 
@@ -398,7 +405,7 @@ def block_trajectory(
 
 
 class Simulation:
-    """An in-process run without emulated boards, which keeps only its trajectory."""
+    """An in-process run, which keeps only its trajectory."""
 
     def __init__(
         self, scenario: Scenario, custom: CustomParts = SANDBOXED, *, counts_traffic: bool = True
@@ -409,9 +416,16 @@ class Simulation:
         self.plant = self._twin.lockstep.plant
         self._loop = NativeLoop(self._twin)
         self._records: list[TickRecord] = []
+        self._reports: list[tuple[int, Report]] = []
+        self._chips = TwinReports(scenario, self._twin.boards) if scenario.emulated else None
         self._columns = block_columns(scenario, self.plant, self._twin.boards)
         if self._columns is not None:
             self._columns.counts_traffic = counts_traffic
+
+    @property
+    def can_lengthen(self) -> bool:
+        """Whether the run can continue after `finish`, which consumes the Python loop's records."""
+        return self._columns is not None
 
     def lengthen(self, scenario: Scenario) -> None:
         """Continue as a scenario that differs only in its longer duration.
@@ -428,6 +442,8 @@ class Simulation:
             while plant.tick < stop_tick and not plant.over:
                 if columns is None:
                     self._records.append(self._twin.tick())
+                    for board, frame in self._chips.loads(final=plant.over) if self._chips else ():
+                        self._reports.append((board, decode_report(frame)))
                 elif block := self._loop.advance(stop_tick - plant.tick):
                     columns.add_block(block)
                 else:
@@ -436,22 +452,29 @@ class Simulation:
     def trajectory(self, end: Outcome) -> Trajectory:
         """Return the run so far, given the plant's outcome. It is valid until the run continues."""
         if self._columns is None:
-            return trajectory(self.scenario, self._records, end)
+            return trajectory(self.scenario, self._records, end, self._reports)
         return block_trajectory(self.scenario, self._columns, end)
 
     def finish(self) -> Trajectory:
-        """Run the remaining ticks, and return the whole run."""
+        """Run the remaining ticks, in memory that does not grow, and return the whole run."""
         self.run_until(0)
         released_s = time.perf_counter()
+        if self._columns is None:
+            return _built(self.scenario, self._remaining_parts(released_s))
         self.run_until(self.scenario.run.ticks)
         return self.trajectory(self.plant.outcome(time.perf_counter() - released_s))
+
+    def _remaining_parts(self, released_s: float) -> Iterator[Spool]:
+        plant, end = self.plant, None
+        while end is None:
+            self.run_until(plant.tick + PART_TICKS)
+            end = plant.outcome(time.perf_counter() - released_s) if plant.over else None
+            records, reports, self._records, self._reports = self._records, self._reports, [], []
+            yield Spool(self.scenario, {}, records, [None] * len(records), reports, end, plant.over)
 
 
 def simulated(scenario: Scenario, custom: CustomParts = SANDBOXED) -> Trajectory:
     """Run a scenario in this process and return its trajectory."""
-    if scenario.emulated:
-        reports: list[tuple[int, Report]] = []
-        return trajectory(scenario, *run_twin(scenario, reports, custom=custom), reports)
     return Simulation(scenario, custom).finish()
 
 

@@ -10,7 +10,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.network.redundancy import lost_redundancy
-from decmesh.recording.continuation import streamed
+from decmesh.recording.trajectory import simulated
 from decmesh.scenario.inverse_tables import scenario_tables
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario
@@ -21,7 +21,6 @@ from decmesh.stability.redundancy_text import redundancy_warnings
 from decmesh.stability.rounds import rounds_after_fault
 from decmesh.tolerance.plans.faults import Impairment, Plan
 from decmesh.tolerance.plans.subject import Subject
-from module_agent.assembly import SANDBOXED
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.states import State
 
@@ -31,7 +30,7 @@ def _spares(*links: str) -> str:
 
 
 def _run(*settings: str) -> RunAnalysis:
-    run = streamed(load("ring", ["run.duration_s=1.5", *settings]), SANDBOXED)
+    run = simulated(load("ring", ["run.duration_s=1.5", *settings]))
     return RunAnalysis(run, follow_up=FollowUpPolicy.GATE, strict=True)
 
 

@@ -18,8 +18,8 @@ from decmesh.metrics.judging.verdicts import verdicts
 from decmesh.metrics.network.failover import first_open_loss
 from decmesh.metrics.network.time_to_leader import correct_decisions
 from decmesh.metrics.run_metrics import RunMetrics
-from decmesh.recording.continuation import continuation, streamed
-from decmesh.recording.trajectory import Trajectory
+from decmesh.recording.continuation import continuation
+from decmesh.recording.trajectory import Trajectory, simulated
 from module_agent.assembly import CustomParts
 from protocol.process.streams import one_line
 from protocol.robot.scenario import ConflictError, ScenarioError
@@ -52,7 +52,7 @@ def simulate_follow_up(
     run = metrics.trajectory
 
     def longer_run() -> Trajectory:
-        return continued(ticks) if continued else streamed(continuation(run, facts, ticks), custom)
+        return continued(ticks) if continued else simulated(continuation(run, facts, ticks), custom)
 
     work = partial(_simulate, metrics, longer_run, known, custom, is_test=is_test)
     if continued or is_built_in(run.scenario):
@@ -79,7 +79,7 @@ def _simulate(
         if fatal := [each for each in problems if CATEGORIES[each.kind] is Category.FATAL]:
             problems = fatal
         elif not is_test and problems and (scenario.events or scenario.link_faults):
-            fault_free = streamed(replace(scenario, events=(), link_faults=()), custom)
+            fault_free = simulated(replace(scenario, events=(), link_faults=()), custom)
             problems = _beyond(problems, _failures(RunMetrics(fault_free)))
     except (ConflictError, ScenarioError, OSError) as error:
         return FollowUp(0.0, obstacle=one_line(str(error)))

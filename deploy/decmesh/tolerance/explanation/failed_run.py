@@ -25,7 +25,6 @@ from decmesh.metrics.judging.follow_up import (
 )
 from decmesh.metrics.judging.follow_up_run import SLOWDOWN_MAX, TIMEOUT_S_MIN
 from decmesh.metrics.judging.judgement import Status
-from decmesh.recording.continuation import streamed
 from decmesh.recording.recorded_events import recorded_tables
 from decmesh.recording.replay.custom import (
     SHIPPED,
@@ -34,6 +33,7 @@ from decmesh.recording.replay.custom import (
     permitted_files,
     shipped_files,
 )
+from decmesh.recording.trajectory import simulated
 from decmesh.scenario.inverse_tables import scenario_tables
 from decmesh.scenario.link_events import resolve_events
 from decmesh.scenario.load import event_context_of, resolved
@@ -144,7 +144,7 @@ class FailedRun:
 
     def _judged(self, scenario: Scenario) -> Outcome:
         analysis = RunAnalysis(
-            streamed(scenario, self.custom),
+            simulated(scenario, self.custom),
             follow_up=FollowUpPolicy.TEST if self.file else FollowUpPolicy.GATE,
             strict=self.strict,
             allow=allowed_in(self.tree),

@@ -12,12 +12,10 @@ from decmesh.metrics import analysis as analysis_module
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.recording.as_scenario import saved_scenario
-from decmesh.recording.continuation import streamed
 from decmesh.recording.reading import read_recording
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.lengthening import lengthened
 from decmesh.scenario.load import load
-from module_agent.assembly import SANDBOXED
 
 pytestmark = pytest.mark.slow
 UNPLUG = "at_s=2.99, do='unplug', joint='knee'"
@@ -118,7 +116,7 @@ def test_the_python_loop_streams_the_same_run(monkeypatch):
     drifting = scenario(DRIFT, duration_s=1.2)
     expected = simulated(drifting).state_sha256
     monkeypatch.setenv("DECMESH_LOOP", "python")
-    assert streamed(drifting, SANDBOXED).state_sha256 == expected
+    assert simulated(drifting).state_sha256 == expected
 
 
 @pytest.mark.parametrize(
