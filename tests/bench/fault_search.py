@@ -8,6 +8,7 @@ lower bound. The counts depend only on the seeds, so each is measured once.
 from functools import cache
 from statistics import mean
 
+from decmesh.evaluation.policy import Reference
 from decmesh.scenario.reading import read_scenario
 from decmesh.tolerance.plans.faults import Plan, outage_targets, push_target
 from decmesh.tolerance.plans.plan_space import PlanSpace, Push
@@ -15,7 +16,7 @@ from decmesh.tolerance.plans.start_times import StartTimes
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.combinations import CombinationSearch
 from decmesh.tolerance.trials.budget import Budget
-from decmesh.tolerance.trials.trial import Trial, TrialResult, run_trial
+from decmesh.tolerance.trials.trial import Trial, TrialResult
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 
 SEEDS, RUNS_MAX = 20, 300
@@ -69,4 +70,6 @@ def _runs_to_failure(subject: Subject, space: PlanSpace, seed: int, *, guided: b
 
 
 def _run(subject: Subject, plan: Plan) -> TrialResult:
-    return run_trial(Trial(subject.scenario_of(plan), plan)).without(())
+    reference = Reference(has_faults=not plan.is_fault_free)
+    trial = Trial(subject.scenario_of(plan), plan, reference=reference)
+    return trial.outcome(trial.evaluate())

@@ -157,9 +157,10 @@ def _passing_test(name: str, stride: str, *settings: str) -> dict[str, float]:
 
 def _stress_sample(name: str, engine: str, count: str) -> dict[str, float]:
     """Measure seeded outages of a stress test, with their longer runs, in this process."""
+    has_folders = find_spec("decmesh.tolerance.plans") is not None
     faults, runner, subjects, trial = (
-        import_module(f"decmesh.tolerance.{module}")
-        for module in ("faults", "runner", "subject", "trial")
+        import_module(f"decmesh.tolerance.{module if has_folders else module.partition('.')[2]}")
+        for module in ("plans.faults", "trials.runner", "plans.subject", "trials.trial")
     )
     import_module("decmesh.launch.allocator").retain_freed_memory()
     source = import_module("decmesh.scenario.reading").read_scenario(name)
@@ -171,16 +172,16 @@ def _stress_sample(name: str, engine: str, count: str) -> dict[str, float]:
     def run(trials: Any, on_result: Any) -> list[Any]:
         results = []
         for each in trials:
-            trial.TRIALS.key(each)
-            results.append(trial.run_trial(each))
+            each.key() if has_folders else trial.TRIALS.key(each)
+            results.append(each.evaluate() if has_folders else trial.run_trial(each))
             on_result(each, results[-1])
         return results
 
     plan_runner = runner.PlanRunner(subject, SimpleNamespace(run=run, complete=True), (), int)
     times = subject.start_times(plan_runner.run_fault_free().motion)
     # A whole test makes the fault-free follow-up only once, so it is not timed.
-    follow_up = [faults.Plan(length="follow-up")]
-    (plan_runner._fault_free["follow-up"],) = plan_runner._run(follow_up, ())
+    arguments = [[faults.Plan(length="follow-up")], *([] if has_folders else [()])]
+    (plan_runner._fault_free["follow-up"],) = plan_runner._run(*arguments)
     targets = faults.outage_targets(subject.scenario)
     targets += faults.motor_targets(subject.scenario, "motor-off")
     plans = []

@@ -4,8 +4,9 @@ import shlex
 from collections.abc import Iterator
 
 from decmesh.acceptance.results import Check
-from decmesh.acceptance.runs import OwnResult
+from decmesh.acceptance.runs import FAULTS
 from decmesh.acceptance.specification import Specification
+from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.metrics.judging.judgement import Status, status_for
 from decmesh.stability.rounds import election_remedy
 from decmesh.tolerance.plans.faults import seconds
@@ -35,15 +36,16 @@ def _program_obstacle(spec: Specification) -> str:
     )
 
 
-def own_checks(spec: Specification, result: OwnResult, file: str) -> Iterator[Check]:
+def own_checks(spec: Specification, result: JudgedRun, file: str) -> Iterator[Check]:
     """Yield the checks of a scenario's own run, which `file` repeats."""
-    general = [reason for reason in result.reasons if reason.subject not in result.requirements]
+    objections = result.counted(result.test_gate(spec.allow))
+    general = [reason for reason in objections if reason.subject not in result.requirements]
     lines = [f"{each.message} [{each.kind}]" if each.kind else each.message for each in general]
     message, *further = lines or [_extent(spec, result)]
     run = Check(spec.name, "run", "run", status_for(general), message, further)
     yield _with_commands(spec, run, file) if general else run
-    for text, (status, message) in result.requirements.items():
-        reasons = [reason for reason in result.reasons if reason.subject == text]
+    for text, (status, message, *_) in result.requirements.items():
+        reasons = [reason for reason in objections if reason.subject == text]
         # The gate has accepted any doubt for which it counts no reason.
         shown = status if reasons or general else Status.PASS
         check = Check(spec.name, "requirement", text, shown, message)
@@ -67,18 +69,19 @@ def late_failure_check(spec: Specification, claim: ClaimResult, failure: Finding
     return _with_commands(spec, check._replace(claim=claim), str(failure.scenario))
 
 
-def _extent(spec: Specification, result: OwnResult) -> str:
-    run = spec.scenario.run
+def _extent(spec: Specification, result: JudgedRun) -> str:
+    run, faults = spec.scenario.run, result.numbers[FAULTS]
+    follow_up_s = result.follow_up.simulated_s if result.follow_up else 0.0
     text = f"1 run of {duration(seconds(run.ticks, run.tick_s))}"
     text += " in processes" if spec.has_programs else ""
-    text += f" with {counted(result.faults, 'fault')}" if result.faults else ""
-    text += f", followed up for {duration(result.follow_up_s)}" if result.follow_up_s else ""
+    text += f" with {counted(faults, 'fault')}" if faults else ""
+    text += f", followed up for {duration(follow_up_s)}" if follow_up_s else ""
     parts = (
         text,
         election_text(result.failed_elections, result.elections),
         election_remedy(spec.scenario, after_fault=True) if result.failed_elections else "",
         f"allowed: {', '.join(sorted(spec.allow))}" if spec.allow else "",
-        "" if result.faults or spec.search else "no fault was tested",
+        "" if faults or spec.search else "no fault was tested",
     )
     return "; ".join(filter(None, parts))
 

@@ -9,7 +9,8 @@ from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from decmesh.acceptance.runs import OwnResult, OwnRun, crash_result, own_result
+from decmesh.acceptance.runs import OwnRun, own_numbers
+from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.failure import writing
 from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from decmesh.launch.run import run as launch
@@ -43,7 +44,7 @@ class _BoardError(Exception):
     """A board kept the run from beginning."""
 
 
-def run_in_processes(run: OwnRun, folder: Path, deadline: float | None) -> OwnResult:
+def run_in_processes(run: OwnRun, folder: Path, deadline: float | None) -> JudgedRun:
     """Judge a scenario's own run, with temporary files in `folder`.
 
     Raises `TimeLimitError` after a `deadline` of `time.monotonic`, and `FailedError` if the
@@ -59,8 +60,9 @@ def run_in_processes(run: OwnRun, folder: Path, deadline: float | None) -> OwnRe
         try:
             source = _record(longest, Path(name), deadline)
         except _BoardError as error:
-            return crash_result(str(error))
-        return own_result(_analysis(run, source))
+            return JudgedRun.crashed(str(error))
+        analysis = _analysis(run, source)
+        return JudgedRun.of(analysis, own_numbers(analysis))
 
 
 def _record(scenario: Scenario, folder: Path, deadline: float | None) -> RecordSource:

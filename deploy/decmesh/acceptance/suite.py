@@ -8,9 +8,10 @@ from typing import Any
 from decmesh.acceptance.checks import claim_check, late_failure_check, own_checks, untested_checks
 from decmesh.acceptance.process_run import TimeLimitError, run_in_processes
 from decmesh.acceptance.results import Check, TestResult
-from decmesh.acceptance.runs import OwnResult, OwnRun
+from decmesh.acceptance.runs import ADVISES_RULES, OwnRun
 from decmesh.acceptance.specification import Specification
 from decmesh.atomic_file import atomic_text
+from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.failure import writing
 from decmesh.metrics.failsafe import RULES_ADVICE
 from decmesh.metrics.judging.judgement import Status
@@ -32,7 +33,7 @@ class Suite:
     def __init__(
         self,
         specs: Sequence[Specification],
-        sweep: Sweep[Any, Any],
+        sweep: Sweep[Any, JudgedRun],
         on_check: Callable[[Check], object] = lambda _check: None,
     ) -> None:
         """Remove an earlier test's results. `on_check` receives each check when it is decided."""
@@ -76,7 +77,7 @@ class Suite:
     def _run_in_workers(self, runs: Sequence[OwnRun]) -> bool:
         with progress("scenarios", len(runs)) as advance:
 
-            def finish(run: OwnRun, result: OwnResult) -> None:
+            def finish(run: OwnRun, result: JudgedRun) -> None:
                 self._add_own_run(self._specs[run.number], result)
                 advance(1)
 
@@ -85,16 +86,16 @@ class Suite:
             raise StoppedError
         return self._sweep.complete
 
-    def _add_own_run(self, spec: Specification, result: OwnResult) -> None:
-        file = spec.name
-        if result.reasons and spec.is_edited:
+    def _add_own_run(self, spec: Specification, result: JudgedRun) -> None:
+        file, reasons = spec.name, result.counted(result.test_gate(spec.allow))
+        if reasons and spec.is_edited:
             text = scenario_text(spec.tables, spec.file, self._findings.path)
             file = str(self._findings_of(spec).write("run", text))
-        if result.advises_rules:
+        if result.numbers.get(ADVISES_RULES):
             self._notes.append(f"{spec.name}: {RULES_ADVICE}")
         for check in own_checks(spec, result, file):
             self._add(spec, check)
-        if any(reason.status is Status.FAIL for reason in result.reasons):
+        if any(reason.status is Status.FAIL for reason in reasons):
             self._failed.add(spec)
             self._conclude(spec, "the scenario's own run fails")
 

@@ -7,6 +7,7 @@ from typing import Literal
 from decmesh.api.argument_errors import naming_arguments
 from decmesh.api.scenario import Changes, EditableScenario, importable_tables, warn_at_call
 from decmesh.api.sweeps import open_sweep
+from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.failure import FailedError, writing
 from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.scenario.key_units import in_key_unit
@@ -20,7 +21,6 @@ from decmesh.tolerance.plans.claims import Claim, parse_claim
 from decmesh.tolerance.plans.options import StressOptions, deadline_after
 from decmesh.tolerance.searches.results import StressResult
 from decmesh.tolerance.stress_test import StressTest
-from decmesh.tolerance.trials.trial import TRIALS
 from protocol.process.exit_codes import ExitCode
 
 
@@ -134,7 +134,7 @@ def _run(
     time_s: float | str | None,
 ) -> StressResult:
     deadline = deadline_after(in_key_unit("time_s", time_s))
-    with open_sweep(TRIALS, out, scheduler, workers, name=folder_name(test)) as sweep:
+    with open_sweep(EVALUATIONS, out, scheduler, workers, name=folder_name(test)) as sweep:
         result = run_with_progress(test, sweep, deadline=deadline)
         with writing(sweep.folder):
             write_results(result)

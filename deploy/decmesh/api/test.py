@@ -7,12 +7,12 @@ from os import PathLike, fspath
 
 from decmesh.acceptance.folders import scenario_names
 from decmesh.acceptance.results import TestResult
-from decmesh.acceptance.runs import TEST_RUNS
 from decmesh.acceptance.specification import Specification, reject_resolved
 from decmesh.acceptance.suite import Suite, folder_name, write_result
 from decmesh.api.argument_errors import naming_arguments
 from decmesh.api.scenario import Changes, EditableScenario, importable_tables, warn_at_call
 from decmesh.api.sweeps import listed, open_sweep, reject
+from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
 from decmesh.scenario.reading import WrittenScenario
@@ -60,7 +60,7 @@ def test(
             specs = [_specification(one, set, seed) for each in given for one in _expanded(each)]
         if not specs:
             reject("no scenario to test; pass at least one, e.g. decmesh.test('robot.toml')")
-        with open_sweep(TEST_RUNS, out, scheduler, workers, name=folder_name(specs)) as sweep:
+        with open_sweep(EVALUATIONS, out, scheduler, workers, name=folder_name(specs)) as sweep:
             suite = Suite(specs, sweep)
             result = suite.run(deadline)
             write_result(result)

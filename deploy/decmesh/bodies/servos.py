@@ -18,9 +18,9 @@ from typing import NamedTuple
 import numpy as np
 from msgspec import structs
 
-from decmesh.metrics.analysis import RunAnalysis
+from decmesh.evaluation.evaluate import evaluate
+from decmesh.evaluation.policy import Policy
 from decmesh.metrics.judging import gates
-from decmesh.recording.trajectory import simulated
 from decmesh.stability.cuts import fallback_stability
 from decmesh.stability.damping import DampingSearch
 from decmesh.stability.parts import PARTS, with_parts
@@ -177,6 +177,6 @@ def _best(attempts: Sequence[Attempt]) -> Attempt:
 def _stands(robot: Scenario, seeds: int = 1) -> bool:
     for seed in range(robot.run.seed, robot.run.seed + seeds):
         seeded = structs.replace(robot, run=structs.replace(robot.run, seed=seed))
-        if RunAnalysis(simulated(seeded)).judgement.counted(gates.SERVO_CHOICE):
+        if evaluate(seeded, Policy(raises=True)).counted(gates.SERVO_CHOICE):
             return False
     return switched_stability(robot).stable is not False

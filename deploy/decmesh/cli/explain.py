@@ -126,18 +126,20 @@ def _scenario(path: Path) -> "tuple[Outcome, FailedRun | None]":
 
 def _recording(path: Path, controllers: Path | None) -> "tuple[Outcome, FailedRun | None]":
     """Judge a recording and, if it has a failure, verify that a repeat has it too."""
+    from decmesh.evaluation.judged_run import JudgedRun
     from decmesh.metrics.analysis import RunAnalysis
     from decmesh.recording.reading import collect
     from decmesh.recording.source import RecordSource
     from decmesh.tolerance.explanation import failed_run
-    from decmesh.tolerance.explanation.outcome import Outcome
+    from decmesh.tolerance.explanation.outcome import Outcome, state_hash
 
     source = RecordSource(path)
     failed_run.check_repeatable(source.scenario, path)
     analysis = RunAnalysis(collect(source))
     if analysis.trajectory.end_tick < 1:
         raise FailedError(ExitCode.BAD_INPUT, f"{path} ended during warm-up; record a longer run")
-    if not (recorded := Outcome.of(analysis)).failures:
+    judged = JudgedRun.of(analysis, state_hash(analysis))
+    if not (recorded := Outcome.of(judged, analysis.allow, strict=analysis.strict)).failures:
         return recorded, None
     custom = failed_run.permitted_parts(source.head, controllers)
     failed = failed_run.from_recording(analysis, custom)

@@ -313,13 +313,13 @@ def _run(
     deadline: float | None,
 ) -> "StressResult":
     """Run or resume the test."""
+    from decmesh.evaluation.cases import EVALUATIONS
     from decmesh.tolerance.output import folder_name, run_with_progress
-    from decmesh.tolerance.trials.trial import TRIALS
     from decmesh.tolerance.views.result_text import found_line
 
     with (
         open_sweep(
-            TRIALS, out_folder, folder_name(test), scheduler, workers, counts_runs=False
+            EVALUATIONS, out_folder, folder_name(test), scheduler, workers, counts_runs=False
         ) as sweep,
         preloading(_import_page),
     ):

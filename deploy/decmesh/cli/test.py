@@ -63,8 +63,8 @@ def test(
 
     Example: decmesh test paper --set tolerate.loss=20%
     """
-    from decmesh.acceptance.runs import TEST_RUNS
     from decmesh.acceptance.suite import Suite, folder_name
+    from decmesh.evaluation.cases import EVALUATIONS
     from decmesh.tolerance.plans.options import deadline_after
 
     deadline, overrides = deadline_after(time), [*(settings or []), *seed_settings(seed)]
@@ -72,7 +72,7 @@ def test(
     specs = _specifications(scenarios, overrides)
     _protect_inputs(specs, junit)
     with open_sweep(
-        TEST_RUNS, out_folder, folder_name(specs), scheduler, workers, counts_runs=False
+        EVALUATIONS, out_folder, folder_name(specs), scheduler, workers, counts_runs=False
     ) as sweep:
         suite = Suite(specs, sweep, partial(_print_check, err if as_json else out))
         result = suite.run(deadline)

@@ -39,8 +39,12 @@ def trial_warnings(analysis: RunAnalysis) -> list[RunVerdict]:
 
 def can_end_early(scenario: Scenario) -> bool:
     """Return whether runs of a scenario may end when they have recovered."""
-    custom = scenario.rig.sources or scenario.emulated or scenario.has_step_boards
-    return not (scenario.requirements or custom)
+    return not (scenario.requirements or scenario.emulated or can_hide_state(scenario))
+
+
+def can_hide_state(scenario: Scenario) -> bool:
+    """Return whether a robot runs the user's code, whose state its motion need not show."""
+    return bool(scenario.rig.sources or scenario.rig.firmware or scenario.has_step_boards)
 
 
 def checkpoints(run: Trajectory) -> Checkpoints:

@@ -27,7 +27,7 @@ from decmesh.metrics.judging.follow_up import (
     stored_judging,
 )
 from decmesh.metrics.judging.follow_up_run import Continued, simulate_follow_up
-from decmesh.metrics.judging.gates import binding_follow_up, verdict_gate
+from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.metrics.judging.judgement import Gate, Judgement, Reason, Status, judge
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from decmesh.metrics.judging.late_elections import with_late_elections
@@ -192,12 +192,6 @@ class RunAnalysis(RunMetrics):
         if isinstance(self.whole, RunAnalysis):
             return self.whole.gate
         return verdict_gate(strict=self.strict, allow=self.allow)
-
-    @property
-    def test_gate(self) -> Gate:
-        """The gate of `test` and `explain`, which a fall or crash in the follow-up never passes."""
-        is_fatal = self.follow_up is not None and self.follow_up.is_fatal
-        return binding_follow_up(self.gate) if is_fatal else self.gate
 
     @property
     def status(self) -> Status:

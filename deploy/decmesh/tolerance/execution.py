@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 
+from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.finding_files import Findings
 from decmesh.tolerance.finding_folder import FindingFolder
@@ -12,7 +13,7 @@ from decmesh.tolerance.plans.options import BASELINE_RUNS
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.results import Failure
 from decmesh.tolerance.trials.runner import PlanRunner
-from decmesh.tolerance.trials.trial import REQUIREMENT, Trial, TrialResult
+from decmesh.tolerance.trials.trial import Trial, TrialResult
 from protocol.process.stop_signals import StoppedError
 
 
@@ -22,7 +23,7 @@ class Execution:
     def __init__(
         self,
         subject: Subject,
-        sweep: Sweep[Trial, TrialResult],
+        sweep: Sweep[Trial, JudgedRun],
         folder: FindingFolder,
         allowed: Iterable[str],
         on_run: Callable[[], object],
@@ -94,6 +95,5 @@ class Execution:
         targets = frozenset([*(f.target for f in plan.faults), *(i.kind for i in plan.impairments)])
         if outcome.failed and targets not in self._reported:
             self._reported.add(targets)
-            kinds = list(dict.fromkeys(problem.kind for problem in outcome.problems))
-            violated = [text for kind, _, text in outcome.problems if kind == REQUIREMENT and text]
-            self._on_failure(Failure(describe_plan(plan, self._tick_s), kinds, violated))
+            faults = describe_plan(plan, self._tick_s)
+            self._on_failure(Failure(faults, outcome.kinds, outcome.violated))

@@ -21,7 +21,7 @@ from decmesh.tolerance.searches.results import (
     ToleranceRow,
 )
 from decmesh.tolerance.trials.budget import Budget
-from decmesh.tolerance.trials.trial import REQUIREMENT, TrialResult
+from decmesh.tolerance.trials.trial import TrialResult
 
 
 class Findings:
@@ -40,15 +40,12 @@ class Findings:
         """Write the scenario of a failing plan."""
         outcome = self._shown(plan, outcome)
         faults = describe_plan(plan, self._subject.tick_s)
-        kinds = list(dict.fromkeys(problem.kind for problem in outcome.problems))
         added = "; ".join(faults) or "nothing"
-        comment = f"# Added: {added}\n# Fails with: {', '.join(kinds)}\n"
+        comment = f"# Added: {added}\n# Fails with: {', '.join(outcome.kinds)}\n"
         text = self._subject.file_text(plan._replace(length=outcome.length), self._folder.path)
         file = self._folder.write(name, comment + text)
         messages = [problem.message for problem in outcome.problems]
-        violated = (subject for kind, _, subject in outcome.problems if kind == REQUIREMENT)
-        requirements = list(dict.fromkeys(filter(None, violated)))
-        return Finding(file, faults, kinds, messages, requirements=requirements)
+        return Finding(file, faults, outcome.kinds, messages, requirements=outcome.violated)
 
     def table(self, searches: list[OutageSearch]) -> list[ToleranceRow]:
         """Return the tolerance table, worst first."""

@@ -5,12 +5,13 @@ from collections.abc import Callable
 from pathlib import Path
 
 from decmesh.atomic_file import atomic_text
+from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.failure import writing
 from decmesh.progress import progress
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.searches.results import ClaimResult, Failure, StressResult
 from decmesh.tolerance.stress_test import StressTest
-from decmesh.tolerance.trials.trial import Trial, TrialResult
+from decmesh.tolerance.trials.trial import Trial
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import ScenarioError
 
@@ -32,7 +33,7 @@ def folder_name(test: StressTest) -> str:
 
 def run_with_progress(
     test: StressTest,
-    sweep: Sweep[Trial, TrialResult],
+    sweep: Sweep[Trial, JudgedRun],
     *,
     on_failure: Callable[[Failure], object] = lambda _failure: None,
     on_claim: Callable[[ClaimResult], object] = lambda _claim: None,

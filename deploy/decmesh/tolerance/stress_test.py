@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
+from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.launch.emulation import check_emulation, reject_serial_chips
 from decmesh.metrics.failsafe import RULES_ADVICE
 from decmesh.metrics.judging.requirements import check_in_process, check_requirements
@@ -72,7 +73,7 @@ class StressTest:
         """
         options.validate()
         self.options, self._is_test = options, is_test
-        self.subject = Subject(source, options.fault_limit_s)
+        self.subject = Subject(source, options.fault_limit_s, options.claims)
         self.scenario = scenario = self.subject.scenario
         if scenario.realtime is not None:
             overrides = " --set ".join(lockstep_overrides(scenario.rig.transport))
@@ -116,7 +117,7 @@ class StressTest:
 
     def run(
         self,
-        sweep: Sweep[Trial, TrialResult],
+        sweep: Sweep[Trial, JudgedRun],
         on_run: Callable[[], object],
         *,
         on_failure: Callable[[Failure], object] = lambda _failure: None,
@@ -137,7 +138,7 @@ class StressTest:
 
     def start(
         self,
-        sweep: Sweep[Trial, TrialResult],
+        sweep: Sweep[Trial, JudgedRun],
         folder: FindingFolder,
         on_run: Callable[[], object],
         *,

@@ -7,6 +7,7 @@ from random import Random
 import numpy as np
 import pytest
 
+from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.evaluation.recovery import checkpoints, deviates, run_until_recovered
 from decmesh.evaluation.stance import stance_load
 from decmesh.metrics.analysis import RunAnalysis
@@ -26,7 +27,6 @@ from decmesh.tolerance.plans.plan_space import PlanSpace, Push
 from decmesh.tolerance.plans.start_times import StartTimes
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.trials.runner import PlanRunner
-from decmesh.tolerance.trials.trial import TRIALS
 from plant_server.body.stance import FOOT_COLUMNS, SoleContact, TrunkState
 from tests.decmesh.tolerance.models import Pool
 from tests.decmesh.tolerance.test_two_legs import biped
@@ -109,7 +109,7 @@ def test_a_dead_motor_is_not_tested_while_its_plane_rests(settings, rested, tmp_
         for joint in ("left_knee", "right_hip_roll")
     ]
     with Journal(study_folder(tmp_path / "out", "biped")) as journal:
-        runner = PlanRunner(subject, Sweep(TRIALS, journal, Pool()), (), lambda: None)
+        runner = PlanRunner(subject, Sweep(EVALUATIONS, journal, Pool()), (), lambda: None)
         runner.run_fault_free()
         subject.extends = False
         assert [outcome.rested for outcome in runner.run(plans)] == rested
@@ -130,7 +130,7 @@ def test_the_initial_velocity_does_not_end_the_rest(kind, value, tmp_path, monke
     ]
     plans = [Plan((Fault(target, 100, 50, value),)) for target in targets]
     with Journal(study_folder(tmp_path / "out", "biped")) as journal:
-        runner = PlanRunner(subject, Sweep(TRIALS, journal, Pool()), (), lambda: None)
+        runner = PlanRunner(subject, Sweep(EVALUATIONS, journal, Pool()), (), lambda: None)
         runner.run_fault_free()
         subject.extends = False
         assert {outcome.rested for outcome in runner.run(plans)} == {True}

@@ -1,10 +1,15 @@
 """Run the searches on formulas in place of robots."""
 
+from decmesh.evaluation.cases import EVALUATIONS
+from decmesh.evaluation.judged_run import JudgedRun
+from decmesh.metrics.judging.judgement import Reason
+from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.tolerance.trials.budget import drive
-from decmesh.tolerance.trials.trial import TRIALS, Problem, TrialResult
+from decmesh.tolerance.trials.trial import TrialResult
 
 PASSED = TrialResult(complete=True, problems=())
-FAILED = TrialResult(complete=False, problems=(Problem("fall", "the body fell"),))
+FAILED = TrialResult(complete=False, problems=(Reason.of(RunVerdict("fall", "the body fell")),))
+STOOD, FELL = JudgedRun("complete", ()), JudgedRun("fell", FAILED.problems)
 
 
 class Pool:
@@ -18,7 +23,7 @@ class Pool:
             if self.runs == self._runs_max:
                 return [], False
             self.runs += 1
-            on_result(TRIALS.work(task))
+            on_result(EVALUATIONS.work(task))
         return [], True
 
 
@@ -31,7 +36,7 @@ class ModelPool:
     def run_tasks(self, tasks, on_result, _on_lost, _is_overdue=None):
         for number, trial in tasks:
             on_result(
-                (number, FAILED if any(map(self._model, trial.plan.faults)) else PASSED, None, None)
+                (number, FELL if any(map(self._model, trial.plan.faults)) else STOOD, None, None)
             )
         return [], True
 

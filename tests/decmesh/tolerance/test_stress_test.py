@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.failure import FailedError
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import gates
@@ -17,11 +18,10 @@ from decmesh.tolerance.plans.claims import parse_claim
 from decmesh.tolerance.plans.options import StressOptions
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.trials import trial
-from decmesh.tolerance.trials.trial import TRIALS, Problem, TrialResult
 from decmesh.tolerance.views.junit import junit_cases
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import FAULTS
-from tests.decmesh.tolerance.models import ModelPool, Pool
+from tests.decmesh.tolerance.models import FELL, ModelPool, Pool
 
 POLE = """
 controller = "servo:Servo"
@@ -83,7 +83,7 @@ def stress(tmp_path, monkeypatch):
         source = read_scenario(str(file))._replace(tree=tree_of(str(file), settings))
         test = StressTest(source, StressOptions(**options))
         with Journal(study_folder(tmp_path / out, "pole")) as journal:
-            return test.run(Sweep(TRIALS, journal, pool or Pool()), lambda: None)
+            return test.run(Sweep(EVALUATIONS, journal, pool or Pool()), lambda: None)
 
     return run
 
@@ -140,9 +140,8 @@ def test_an_allowed_warning_fails_no_run(stress):
 
 
 def test_a_run_that_ends_early_fails_whatever_is_allowed():
-    outcome = TrialResult(complete=False, problems=(Problem("fall", "the body fell"),))
-    assert outcome.without({"fall"}) == outcome
-    assert outcome.failed
+    assert FELL.problems({"fall"}, known=FELL.reasons) == FELL.reasons
+    assert not FELL.complete
 
 
 @pytest.mark.slow

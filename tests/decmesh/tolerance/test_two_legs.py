@@ -6,8 +6,11 @@ from random import Random
 import pytest
 
 import decmesh
+from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.failure import FailedError
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.judgement import Reason
+from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of
@@ -20,7 +23,6 @@ from decmesh.tolerance.plans.row_selection import selected_rows
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.claim_spaces import claim_space
 from decmesh.tolerance.stress_test import StressTest
-from decmesh.tolerance.trials.trial import Problem, TrialResult
 from decmesh.tolerance.views import result_text
 from decmesh.tolerance.views.page import stress_page
 from protocol.robot.events import boards_of
@@ -112,8 +114,8 @@ def test_selected_rows_share_a_small_budget():
 
 def test_warnings_that_only_restate_an_outage_do_not_fail_a_run():
     kinds = "ankle-link", "undriven-holder", "foot-slip"
-    outcome = TrialResult(True, tuple(Problem(kind, "") for kind in kinds))
-    assert [problem.kind for problem in outcome.without(()).problems] == ["foot-slip"]
+    run = JudgedRun("complete", tuple(Reason.of(RunVerdict(kind, "")) for kind in kinds))
+    assert [problem.kind for problem in run.problems(())] == ["foot-slip"]
 
 
 def test_the_longest_names_fit_80_columns_and_untested_rows_stand_apart():

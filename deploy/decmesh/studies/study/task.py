@@ -1,7 +1,10 @@
 """One run of a study and its row. Workers import only this, and not the scenario parser."""
 
+from functools import partial
 from typing import Any, NamedTuple
 
+from decmesh.evaluation.evaluate import evaluate
+from decmesh.evaluation.policy import Policy
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.measures import (
@@ -13,7 +16,6 @@ from decmesh.metrics.measures import (
     lower_bounds,
     part_measure_names,
 )
-from decmesh.recording.trajectory import simulated
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.studies.run_status import FAILED, status_of
 from decmesh.studies.study.requirements import (
@@ -74,12 +76,10 @@ class StudyTask(NamedTuple):
 
 def run_task(task: StudyTask) -> Row:
     """Run a scenario in-process and measure it."""
-    policy = FollowUpPolicy.GATE if task.is_gate else FollowUpPolicy.NEVER
-    try:
-        run = RunAnalysis(simulated(task.scenario), follow_up=policy, allow=task.options.allow)
-        return _row(task, run)
-    except Exception as error:  # noqa: BLE001 - one failed run must not stop the others
-        return failure_row(f"{type(error).__name__}: {error}")
+    follow_up = FollowUpPolicy.GATE if task.is_gate else FollowUpPolicy.NEVER
+    policy = Policy(follow_up, frozenset(task.options.allow))
+    run = evaluate(task.scenario, policy, measure=partial(_row, task))
+    return failure_row(run.error) if run.error else run.numbers
 
 
 def _row(task: StudyTask, run: RunAnalysis) -> Row:

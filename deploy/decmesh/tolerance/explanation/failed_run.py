@@ -11,6 +11,8 @@ from pathlib import Path
 from msgspec.structs import replace
 from pydantic import TypeAdapter
 
+from decmesh.evaluation.evaluate import evaluate
+from decmesh.evaluation.policy import Policy
 from decmesh.evaluation.totals import longer_requirements
 from decmesh.failure import FailedError
 from decmesh.launch.emulation import check_emulation
@@ -33,7 +35,6 @@ from decmesh.recording.replay.custom import (
     permitted_files,
     shipped_files,
 )
-from decmesh.recording.trajectory import simulated
 from decmesh.scenario.inverse_tables import scenario_tables
 from decmesh.scenario.link_events import resolve_events
 from decmesh.scenario.load import event_context_of, resolved
@@ -45,7 +46,7 @@ from decmesh.scenario.specification import ALLOW, allowed_in, without_claims
 from decmesh.scenario.writing import EXTENDS, scenario_text, toml
 from decmesh.stability.redundancy import Suggestion
 from decmesh.tolerance.explanation.factors import Factors, Selection
-from decmesh.tolerance.explanation.outcome import Outcome
+from decmesh.tolerance.explanation.outcome import Outcome, state_hash
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import SANDBOXED, CustomParts
 from plant_server.session.record import NATURAL_ENDINGS
@@ -143,14 +144,10 @@ class FailedRun:
         return call_isolated(partial(self._judged, scenario), timeout_s) or lost
 
     def _judged(self, scenario: Scenario) -> Outcome:
-        analysis = RunAnalysis(
-            simulated(scenario, self.custom),
-            follow_up=FollowUpPolicy.TEST if self.file else FollowUpPolicy.GATE,
-            strict=self.strict,
-            allow=allowed_in(self.tree),
-            custom=self.custom,
-        )
-        return Outcome.of(analysis)
+        follow_up = FollowUpPolicy.TEST if self.file else FollowUpPolicy.GATE
+        policy = Policy(follow_up, frozenset(allowed_in(self.tree)), self.custom, raises=True)
+        run = evaluate(scenario, policy, measure=state_hash)
+        return Outcome.of(run, policy.allow, strict=self.strict)
 
 
 def from_file(source: WrittenScenario) -> FailedRun:

@@ -1,10 +1,17 @@
 """The judgement of a run, reduced to the failures that two runs can have in common."""
 
+from collections.abc import Iterable
 from typing import NamedTuple, Self
 
+from decmesh.evaluation.judged_run import JudgedRun, Numbers
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.judgement import Reason, Status
+from decmesh.metrics.judging.judgement import Reason, Status, status_for
 from decmesh.metrics.judging.kinds import Category
+
+
+def state_hash(analysis: RunAnalysis) -> Numbers:
+    """Return the value that an `Outcome` needs besides the judgement."""
+    return {"state_sha256": analysis.trajectory.state_sha256}
 
 
 class Failure(NamedTuple):
@@ -31,11 +38,11 @@ class Outcome(NamedTuple):
     """The duration of the follow-up, if the main failure is in it."""
 
     @classmethod
-    def of(cls, run: RunAnalysis) -> Self:
-        """Judge a run as a test does."""
-        gate = run.test_gate
-        reasons, follow_up = run.judgement.counted(gate), run.follow_up
-        measured = {each.requirement: each.value is not None for each in run.requirements}
+    def of(cls, run: JudgedRun, allow: Iterable[str], *, strict: bool) -> Self:
+        """Judge a run with the `state_hash` as a test does."""
+        gate = run.test_gate(allow, strict=strict)
+        reasons, follow_up = run.counted(gate), run.follow_up
+        measured = {text: each.value is not None for text, each in run.requirements.items()}
         failures = list[Failure]()
         for reason in (reason for reason in reasons if reason.status is Status.FAIL):
             if reason.category is Category.LATER_FAILURE and follow_up is not None:
@@ -47,10 +54,10 @@ class Outcome(NamedTuple):
                 failures.append(Failure(reason.kind))
         is_later = bool(reasons) and reasons[0].category is Category.LATER_FAILURE
         return cls(
-            run.judgement.status(gate),
+            status_for(reasons),
             tuple(failures),
             reasons[0].message if reasons else "",
-            run.trajectory.state_sha256,
+            run.numbers["state_sha256"],
             decided=follow_up is None or follow_up.obstacle is None,
             later_s=follow_up.simulated_s if follow_up and is_later else None,
         )

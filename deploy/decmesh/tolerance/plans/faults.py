@@ -3,6 +3,7 @@
 from collections.abc import Container
 from typing import Literal, NamedTuple, assert_never
 
+from decmesh.evaluation.policy import Length
 from protocol.robot.biped import SEGMENTS
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import BoardSettings, Scenario
@@ -14,8 +15,6 @@ Kind = Literal[
     "motor-off", "motor-stuck", "motor-jammed", "motor-weak",
 ]  # fmt: skip
 ImpairmentKind = Literal["loss", "bursts", "jitter", "duplicate", "reorder", "corrupt"]
-Length = Literal["own", "extended", "follow-up"]
-"""The durations of a run, in increasing order. The first is that of the scenario."""
 BASIC_KINDS = ("cut", "one-way", "unplug", "sensor")
 """The rows that have priority in the budget, and that `--strict` judges. Do not add to them."""
 ALL_LINKS = "all"
@@ -109,6 +108,11 @@ class Plan(NamedTuple):
         """Whether the plan has faults, and all of them end."""
         lasts = self.impairments or any(fault.lasting for fault in self.faults)
         return bool(self.faults) and not lasts
+
+    @property
+    def end_tick(self) -> int | None:
+        """The first tick after all faults, if the plan `ends`."""
+        return max(fault.end_tick for fault in self.faults) if self.ends else None
 
     @property
     def is_fault_free(self) -> bool:

@@ -6,10 +6,15 @@ and the file of a finding, so the file shows the same failure.
 
 from collections.abc import Iterable, Iterator, Sequence
 from copy import deepcopy
+from functools import cached_property
 from math import ceil
 from pathlib import Path
 from typing import Any
 
+from msgspec.structs import replace
+
+from decmesh.evaluation.policy import Length
+from decmesh.evaluation.recovery import can_hide_state
 from decmesh.evaluation.totals import Energies, longer_requirements
 from decmesh.metrics.judging.follow_up import FOLLOW_UP_S, TAIL_S, TWO_LEGS_S
 from decmesh.metrics.judging.requirements import is_recovery
@@ -19,8 +24,9 @@ from decmesh.scenario.requirements import parse_requirement
 from decmesh.scenario.schema.tables import SEED_LIMIT
 from decmesh.scenario.specification import without_claims
 from decmesh.scenario.writing import scenario_text
+from decmesh.tolerance.plans.claims import Claim
 from decmesh.tolerance.plans.fault_tables import event_tables, link_tables
-from decmesh.tolerance.plans.faults import Fault, Length, Plan, seconds
+from decmesh.tolerance.plans.faults import Fault, Plan, seconds
 from decmesh.tolerance.plans.start_times import EARLY_S, StartTimes
 from protocol.robot.events import MotorFault, Plug, Unplug
 from protocol.robot.link_traces import written_events
@@ -34,9 +40,11 @@ QUEUE_TICKS = 4
 class Subject:
     """A scenario to which faults are added."""
 
-    def __init__(self, source: WrittenScenario, longest_s: float) -> None:
+    def __init__(
+        self, source: WrittenScenario, longest_s: float, claims: Sequence[Claim] = ()
+    ) -> None:
         """Validate the scenario, for faults of up to `longest_s`. Raises `ScenarioError`."""
-        self._source = source
+        self._source, self._claims = source, claims
         self.scenario = resolved(source._replace(tree=deepcopy(source.tree)))
         self.tick_s = self.scenario.run.tick_s
         self.ticks = self.scenario.run.ticks
@@ -74,12 +82,20 @@ class Subject:
         extended_ticks = self.ticks + self.longest_ticks + self._tail_ticks
         if length == "extended":
             return extended_ticks
-        slow_falls = (
-            event.tick + ceil(TWO_LEGS_S / self.tick_s)
-            for event in (*self.scenario.events, *self._leader_commands)
-            if self.scenario.has_two_legs and isinstance(event.command, MotorFault | Unplug)
-        )
+        events = (*self.scenario.events, *self._leader_commands)
+        losses = [event.tick for event in events if isinstance(event.command, MotorFault | Unplug)]
+        losses += [self.ticks for claim in self._claims if claim.kind == "motor-weak"]
+        slow_ticks = ceil(TWO_LEGS_S / self.tick_s)
+        slow_falls = [tick + slow_ticks for tick in losses if self.scenario.has_two_legs]
         return max([extended_ticks + ceil(FOLLOW_UP_S / self.tick_s), *slow_falls])
+
+    def always_follows(self, plan: Plan) -> bool:
+        """Return whether a plan needs its follow-up although the robot moves as without faults.
+
+        A claim promises that each of its faults passes as an event. The motion does not show that
+        if the fault lasts, or if custom code can keep a trace of it.
+        """
+        return bool(self._claims) and (not plan.ends or can_hide_state(self.scenario))
 
     def added_energies(self, plan: Plan) -> Energies:
         """Return the fault-free energies between the end of the scenario and that of a plan's run.
@@ -112,6 +128,31 @@ class Subject:
     def scenario_of(self, plan: Plan) -> Scenario:
         """Resolve the scenario of a plan. Its custom classes have been checked already."""
         return resolved(self._source._replace(tree=self._tables(plan)), (), lambda _source: False)
+
+    def longer_scenario(self, plan: Plan, own: Scenario) -> Scenario:
+        """Return `scenario_of(plan)`, given the plan's scenario of the own duration."""
+        if not self.only_lengthens(plan, own):
+            return self.scenario_of(plan)
+        return replace(own, run=replace(own.run, ticks=self.ticks_of(plan.length)))
+
+    def only_lengthens(self, plan: Plan, own: Scenario) -> bool:
+        """Return whether the longer scenarios of a plan have no other commands than its own one."""
+        outlasts = own.rig.late_plugs or any(each.end_tick >= self.ticks for each in plan.faults)
+        return not outlasts and self._fault_free_only_lengthens
+
+    @cached_property
+    def longer_digests(self) -> tuple[str, ...]:
+        """The digests of the longer scenarios without added faults."""
+        return tuple(scenario.digest.hex() for scenario in self._longer_fault_free)
+
+    @cached_property
+    def _fault_free_only_lengthens(self) -> bool:
+        own = self.scenario
+        return all(replace(each, run=own.run) == own for each in self._longer_fault_free)
+
+    @cached_property
+    def _longer_fault_free(self) -> list[Scenario]:
+        return [self.scenario_of(Plan(length=length)) for length in ("extended", "follow-up")]
 
     def file_text(self, plan: Plan, folder: Path) -> str:
         """Return the scenario file of a plan, to be saved in `folder`."""

@@ -1,26 +1,19 @@
 """The runs of a stress test: the fault-free ones, and those of the plans that a search requests.
 
-A plan runs for up to three durations, and the first failure is its outcome:
-
-1. The scenario's own duration, exactly as in `decmesh run`, so that no longer run can dilute it.
-2. The extended duration, if a fault is too late to show its effect and the run has not recovered.
-3. The follow-up, if the run has neither failed nor returned to the fault-free motion, as sway can
-   grow slowly.
-
-A longer run is not blamed for a problem that the fault-free run of the same duration has too.
-
-Where it can, the worker of the own run continues it and returns the next outcome as well. That
-outcome is used only for a trial with the same journal key.
+Each plan is one task of a worker; `evaluation.policy` gives its durations. The fault-free follow-up
+is long, so it is made only when a plan first needs it. The plans of that batch then run again.
 """
 
 from collections.abc import Callable, Iterable, Iterator
 
-from decmesh.evaluation.recovery import Checkpoints
+from decmesh.evaluation.judged_run import JudgedRun, beyond
+from decmesh.evaluation.policy import Length, LongerRun, Policy, Reference
+from decmesh.evaluation.recovery import can_end_early
 from decmesh.metrics.injected.rest import moves_at_once
 from decmesh.metrics.judging.follow_up_run import FAILURES
 from decmesh.metrics.judging.kinds import Category, VerdictKind
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance.plans.faults import Length, Plan, seconds
+from decmesh.tolerance.plans.faults import Plan, seconds
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.trials.rest import (
     has_rested,
@@ -28,9 +21,10 @@ from decmesh.tolerance.trials.rest import (
     only_amplifies,
     without_initial_velocity,
 )
-from decmesh.tolerance.trials.trial import TRIALS, Continuation, Trial, TrialResult
+from decmesh.tolerance.trials.trial import Trial, TrialResult
 from protocol.counts import counted
 from protocol.process.stop_signals import StoppedError
+from protocol.robot.scenario import Scenario
 
 OnOutcome = Callable[[Plan, TrialResult], object]
 
@@ -45,15 +39,14 @@ class PlanRunner:
     def __init__(
         self,
         subject: Subject,
-        sweep: Sweep[Trial, TrialResult],
+        sweep: Sweep[Trial, JudgedRun],
         allowed: Iterable[str],
         on_run: Callable[[], object],
     ) -> None:
         """`on_run` is called for each finished run of the budget, which excludes longer runs."""
-        self._subject, self._sweep, self._allowed, self._on_run = subject, sweep, allowed, on_run
+        self._subject, self._sweep, self._on_run = subject, sweep, on_run
+        self._allowed = frozenset(allowed)
         self._fault_free: dict[Length, TrialResult] = {}
-        self._continued: dict[str, TrialResult] = {}
-        """The outcomes of the continued runs, by journal key."""
         self._unrecovered = 0
         self._unperturbed = TrialResult(complete=True, problems=())
         """The fault-free run without the initial sideways velocity."""
@@ -65,7 +58,7 @@ class PlanRunner:
     def run_fault_free(self) -> TrialResult:
         """Return the outcome of the scenario itself, which later runs are compared with."""
         plans = [Plan(), Plan(length="extended")]
-        baseline, extended = self._run(plans, (), lambda *_: self._on_run())
+        baseline, extended = self._run(plans, lambda *_: self._on_run())
         self._add_fault_free("own", baseline)
         self._add_fault_free("extended", extended)
         self._subject.extends = extended.complete
@@ -86,7 +79,7 @@ class PlanRunner:
         failed = (
             run
             for run in self._fault_free.values()
-            if any(problem.reason.category in categories for problem in run.problems)
+            if any(problem.category in categories for problem in run.problems)
         )
         return fall or next(failed, None)
 
@@ -97,28 +90,25 @@ class PlanRunner:
 
     def _without_faults(self, length: Length) -> TrialResult:
         if length not in self._fault_free:
-            self._add_fault_free(length, self._run([Plan(length=length)], ())[0])
+            self._add_fault_free(length, self._run([Plan(length=length)])[0])
         return self._fault_free[length]
 
     def run(self, plans: list[Plan], on_failure: OnOutcome = _ignore) -> list[TrialResult]:
         """Return the outcome of each plan. `on_failure` receives each failure when it is found."""
 
-        def finish(plan: Plan, outcome: TrialResult) -> None:
-            self._on_run()
+        def report(plan: Plan, outcome: TrialResult) -> None:
             if outcome.failed:
                 on_failure(plan, outcome)
 
-        expected = self._fault_free["extended" if self._subject.extends else "own"].checkpoints
-        outcomes = dict(zip(plans, self._run(plans, expected, finish), strict=True))
-        late = [
-            plan
-            for plan, outcome in outcomes.items()
-            if self._subject.is_late(plan) and outcome.needs("extended")
-        ]
-        outcomes |= self._lengthened(late, "extended", outcomes, on_failure)
-        undecided = [plan for plan in outcomes if outcomes[plan].needs("follow-up")]
-        outcomes |= self._lengthened(undecided, "follow-up", outcomes, on_failure)
-        self._unrecovered += sum(outcomes[plan].undecided for plan in undecided)
+        def finish(plan: Plan, outcome: TrialResult) -> None:
+            self._on_run()
+            report(plan, outcome)
+
+        outcomes = dict(zip(plans, self._run(plans, finish), strict=True))
+        waiting = [plan for plan, outcome in outcomes.items() if outcome.lacks_follow_up]
+        if waiting and self._subject.extends and self._without_faults("follow-up").complete:
+            outcomes.update(zip(waiting, self._run(waiting, report), strict=True))
+        self._unrecovered += sum(outcome.undecided for outcome in outcomes.values())
         outcomes = self._with_rest(outcomes)
         for plan in plans:
             (self.rested_plans if outcomes[plan].rested else self.plans).append(plan)
@@ -151,22 +141,22 @@ class PlanRunner:
         subject = self._subject
         if not (outcomes and subject.scenario.body and subject.scenario.body.initial_left_m_s):
             return outcomes
-        expected = self._fault_free["own"].checkpoints
         trials = (
-            Trial(without_initial_velocity(subject.scenario_of(plan)), plan, expected)
-            for plan in outcomes
+            Trial(without_initial_velocity(subject.scenario_of(plan)), plan) for plan in outcomes
         )
-        return dict(zip(outcomes, self._outcomes(trials, _ignore), strict=True))
+        return self._outcomes(trials, _ignore)
 
     def with_late_effects(self, plan: Plan, outcome: TrialResult) -> TrialResult:
         """Return the extended run of a late failure if it falls or shows the same problems.
 
         As a regression test, that run also reveals a repair that only postpones the failure.
         """
-        if outcome.length != "own" or not outcome.complete or not self._subject.is_late(plan):
+        is_late = self._subject.extends and self._subject.is_late(plan)
+        if outcome.length != "own" or not outcome.complete or not is_late:
             return outcome
-        longer = self._lengthened([plan], "extended", {plan: outcome}).get(plan, outcome)
-        undiluted = not outcome.beyond(longer).problems and not self._fault_free["extended"].failed
+        (longer,) = self._run([plan._replace(length="extended")])
+        is_repeated = not beyond(outcome.problems, longer.problems)
+        undiluted = is_repeated and not self._fault_free["extended"].failed
         return longer if undiluted or not longer.complete else outcome
 
     def notes(self, *, with_fault_free: bool = True) -> Iterator[str]:
@@ -222,69 +212,70 @@ class PlanRunner:
             f" {effect}"
         )
 
-    def _lengthened(
-        self,
-        plans: list[Plan],
-        length: Length,
-        shorter: dict[Plan, TrialResult],
-        on_failure: OnOutcome = _ignore,
-    ) -> dict[Plan, TrialResult]:
-        """Return the outcomes of longer runs; none if the body falls by then without faults."""
-        if not (plans and self._subject.extends):
-            return {}
-        if not (fault_free := self._without_faults(length)).complete:
-            return {}
-        originals = {plan._replace(length=length): plan for plan in plans}
-        outcomes: dict[Plan, TrialResult] = {}
+    def _run(self, plans: list[Plan], on_outcome: OnOutcome = _ignore) -> list[TrialResult]:
+        outcomes = self._outcomes(map(self._trial, plans), on_outcome)
+        return [outcomes[plan] for plan in plans]
 
-        def finish(longer: Plan, outcome: TrialResult) -> None:
-            plan = originals[longer]
-            load = max(outcome.load, shorter[plan].load)
-            outcomes[plan] = outcome.beyond(fault_free)._replace(load=load)
-            if outcomes[plan].failed:
-                on_failure(plan, outcomes[plan])
-
-        def remaining() -> Iterator[Trial]:
-            for trial in (self._trial(plan, fault_free.checkpoints) for plan in originals):
-                if self._continued and (result := self._continued.pop(TRIALS.key(trial), None)):
-                    finish(trial.plan, self._counted(result))
-                else:
-                    yield trial
-
-        self._outcomes(remaining(), finish)
-        return outcomes
-
-    def _run(
-        self, plans: list[Plan], expected: Checkpoints, on_outcome: OnOutcome = _ignore
-    ) -> list[TrialResult]:
-        return self._outcomes((self._trial(plan, expected) for plan in plans), on_outcome)
-
-    def _trial(self, plan: Plan, expected: Checkpoints) -> Trial:
-        subject = self._subject
+    def _trial(self, plan: Plan) -> Trial:
+        subject, policy = self._subject, Policy(allow=self._allowed)
         scenario = subject.scenario_of(plan)
-        if plan.length != "own":
-            added = subject.added_energies(plan)
-            return Trial(scenario, plan, expected, subject.ticks, added_energies=added)
-        is_extended = subject.extends and subject.is_late(plan)
-        continuation = self._continuation("extended" if is_extended else "follow-up")
-        return Trial(scenario, plan, expected, None, is_extended, continuation)
-
-    def _continuation(self, length: Length) -> Continuation | None:
-        """Describe a longer run, once the robot is known to stand that long without faults."""
-        fault_free = self._fault_free.get(length)
-        if fault_free is None or not fault_free.complete:
-            return None
-        ticks = self._subject.ticks_of(length)
-        return Continuation(length, ticks, fault_free.checkpoints, tuple(self._allowed))
-
-    def _outcomes(self, trials: Iterable[Trial], on_outcome: OnOutcome) -> list[TrialResult]:
-        results = self._sweep.run(
-            trials, lambda trial, result: on_outcome(trial.plan, self._counted(result))
+        if plan.is_fault_free:
+            own_ticks = None if plan.length == "own" else subject.ticks
+            return Trial(scenario, plan, policy, Reference(own_ticks=own_ticks))
+        reference, digests = (
+            self._reference(plan),
+            subject.longer_digests if subject.extends else (),
         )
+        if plan.length == "own" and subject.extends:
+            policy = policy._replace(always_follows=subject.always_follows(plan))
+            reference = reference._replace(longer=self._longer_runs(plan, scenario))
+        return Trial(scenario, plan, policy, reference, digests)
+
+    def _reference(self, plan: Plan) -> Reference:
+        subject = self._subject
+        reference = Reference(has_faults=True, faults_end_tick=plan.end_tick)
+        if plan.length == "own":
+            outlasts = any(each.lasting or each.end_tick >= subject.ticks for each in plan.faults)
+            return reference._replace(
+                checkpoints=self._fault_free["extended" if subject.extends else "own"].checkpoints,
+                defers_recovery=outlasts and subject.extends and subject.is_late(plan),
+            )
+        fault_free = self._fault_free[plan.length]
+        return reference._replace(
+            checkpoints=fault_free.checkpoints,
+            known=fault_free.problems,
+            added_energies=subject.added_energies(plan),
+            own_ticks=subject.ticks,
+        )
+
+    def _longer_runs(self, plan: Plan, own: Scenario) -> LongerRun | None:
+        """Chain the durations for which the robot is known to stand without faults.
+
+        A run is continued only if nothing depends on its identifier, as the frames on a bus, the
+        requirements on traffic and custom code can. Its end must not have dropped a command, nor
+        have interrupted the count towards a recovery.
+        """
+        subject, longer = self._subject, None
+        is_late = subject.is_late(plan)
+        lengths: list[Length] = ["follow-up", "extended"] if is_late else ["follow-up"]
+        is_exact = subject.only_lengthens(plan, own) and own.bus is None and can_end_early(own)
+        for length in lengths:
+            if length in self._fault_free and self._fault_free[length].complete:
+                lengthened = plan._replace(length=length)
+                counts_matches = length == "follow-up" and is_late and plan.ends
+                scenario = subject.longer_scenario(lengthened, own)
+                reference = self._reference(lengthened)._replace(longer=longer)
+                longer = LongerRun(length, scenario, reference, is_exact and not counts_matches)
+        return longer
+
+    def _outcomes(self, trials: Iterable[Trial], on_outcome: OnOutcome) -> dict[Plan, TrialResult]:
+        outcomes = {}
+
+        def finish(trial: Trial, run: JudgedRun) -> None:
+            outcomes[trial.plan] = trial.outcome(run)
+            on_outcome(trial.plan, outcomes[trial.plan])
+
+        self._sweep.run(trials, finish)
         if not self._sweep.complete:
             raise StoppedError
-        self._continued.update(result.continued for result in results if result.continued)
-        return [self._counted(result) for result in results]
-
-    def _counted(self, result: TrialResult) -> TrialResult:
-        return result.without(self._allowed)._replace(continued=None)
+        return outcomes

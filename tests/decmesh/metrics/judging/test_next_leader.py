@@ -10,7 +10,7 @@ from decmesh.metrics.judging.follow_up import FollowUpPolicy, stored_judging
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.tolerance.plans.faults import Plan
-from decmesh.tolerance.trials.trial import REQUIREMENT, Trial, run_trial
+from decmesh.tolerance.trials.trial import Trial
 
 pytestmark = pytest.mark.slow
 
@@ -27,8 +27,8 @@ def test_the_first_correct_decision_after_the_end_decides(cut_s, value_ms):
     assert RunAnalysis(run).requirements[0].infinite
     (result,) = RunAnalysis(run, follow_up=FollowUpPolicy.GATE).requirements
     assert (result.value, result.met) == (value_ms, value_ms <= 250)
-    problems = run_trial(Trial(scenario, Plan())).problems
-    violations = [each.message for each in problems if each.kind == REQUIREMENT]
+    problems = Trial(scenario, Plan()).evaluate().problems(())
+    violations = [each.message for each in problems if each.kind is None]
     assert violations == ([] if result.met else [result.message])
 
 

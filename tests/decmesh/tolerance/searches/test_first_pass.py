@@ -4,6 +4,8 @@ from itertools import count
 
 import pytest
 
+from decmesh.evaluation.cases import EVALUATIONS
+from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.sweep import runner
 from decmesh.sweep.journal import Journal, study_folder
@@ -11,14 +13,14 @@ from decmesh.tolerance.plans.claims import parse_claim
 from decmesh.tolerance.plans.options import StressOptions
 from decmesh.tolerance.searches.limit_search import LimitSearch
 from decmesh.tolerance.stress_test import StressTest
-from decmesh.tolerance.trials.trial import TRIALS
 from decmesh.tolerance.views.text import stress_output
 from tests.decmesh.tolerance import examples
-from tests.decmesh.tolerance.models import FAILED, PASSED
+from tests.decmesh.tolerance.models import FELL
 
 pytestmark = pytest.mark.slow
-STANDS = PASSED._replace(
-    motion=(0.0,) * 14 + (1.0,) + (0.0,) * 5, recovered=True, elections=10, failed_elections=1
+MOTION = (0.0,) * 14 + (1.0,) + (0.0,) * 5
+STANDS = JudgedRun(
+    "complete", (), numbers={"motion": MOTION}, recovered=True, elections=10, failed_elections=1
 )
 """The robot moves only from tick 1,400 to 1,500."""
 TABLE = {"rows": ("unplug *", "motor-off *"), "runs": 62, "longest_s": 0.6}
@@ -41,7 +43,7 @@ class Robot:
                 return [], False
             self.runs += 1
             falls = any(map(self.falls, trial.plan.faults))
-            on_result((number, FAILED if falls else STANDS, None, None))
+            on_result((number, FELL if falls else STANDS, None, None))
         return [], True
 
 
@@ -55,7 +57,7 @@ def stress(tmp_path, monkeypatch):
         test = StressTest(source, StressOptions(**options))
         with Journal(study_folder(out or tmp_path / str(next(folders)), "")) as journal:
             result = test.run(
-                runner.Sweep(TRIALS, journal, robot),
+                runner.Sweep(EVALUATIONS, journal, robot),
                 lambda: None,
                 on_failure=lambda _failure: robot.failures.append(robot.runs),
                 on_claim=robot.claims.append,

@@ -7,15 +7,16 @@ from random import Random
 import numpy as np
 import pytest
 
+from decmesh.evaluation import evaluate
+from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.metrics.posture import chatter, lost_posture
 from decmesh.recording.trajectory import Simulation, simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario
 from decmesh.tolerance.plans import subject as subjects
 from decmesh.tolerance.plans.faults import Fault, Plan, further_targets, outage_targets
-from decmesh.tolerance.trials import trial as trials
 from decmesh.tolerance.trials.runner import PlanRunner
-from decmesh.tolerance.trials.trial import TRIALS, Trial, run_trial
+from decmesh.tolerance.trials.trial import Trial
 from plant_server.body.mujoco_profiler import profiler_paused
 
 
@@ -24,19 +25,12 @@ class InlineSweep:
 
     complete = True
 
-    def __init__(self, *, continues):
-        self.continues, self.runs = continues, 0
-
     def run(self, cases, on_result):
-        results = []
         for trial in cases:
-            self.runs += 1
-            sent = ForkingPickler.loads(ForkingPickler.dumps(trial))
-            result = run_trial(sent if self.continues else sent._replace(continuation=None))
-            results.append(TRIALS.decode(trial, json.loads(json.dumps(TRIALS.encode(result)))))
-            assert results[-1] == result
-            on_result(trial, result)
-        return results
+            run = ForkingPickler.loads(ForkingPickler.dumps(trial)).evaluate()
+            stored = EVALUATIONS.decode(trial, json.loads(json.dumps(EVALUATIONS.encode(run))))
+            assert trial.outcome(stored) == trial.outcome(run)
+            on_result(trial, stored)
 
 
 def random_plans(subject, count):
@@ -61,21 +55,28 @@ def test_shortcuts_keep_every_outcome(name, count, monkeypatch):
     subject = subjects.Subject(source, 0.2)
     plans = random_plans(subject, count)
 
-    def outcomes(sweep):
-        runner, failures = PlanRunner(subject, sweep, (), lambda: None), {}
+    def outcomes(**options):
+        simulations = []
+
+        def simulation(*arguments, **own_options):
+            simulations.append(arguments)
+            return Simulation(*arguments, **own_options | options)
+
+        monkeypatch.setattr(evaluate, "Simulation", simulation)
+        runner, failures = PlanRunner(subject, InlineSweep(), (), lambda: None), {}
         runner.run_fault_free()
         runner.late_fall()
         results = dict(zip(plans, runner.run(plans, failures.__setitem__), strict=True))
         assert failures == {plan: result for plan, result in results.items() if result.failed}
-        return results
+        return results, len(simulations)
 
-    fast, plain = InlineSweep(continues=True), InlineSweep(continues=False)
-    found = outcomes(fast)
+    found, fast_runs = outcomes()
     monkeypatch.setattr(lost_posture, "KEPT_SAMPLES_MAX", 0)
     monkeypatch.setattr(chatter, "GROUP_EXTREMES", 1)
-    monkeypatch.setattr(trials, "Simulation", lambda scenario, **_: Simulation(scenario))
-    assert found == outcomes(plain)
-    assert (fast.runs < plain.runs) == (subject.scenario.bus is None)
+    monkeypatch.setattr(subject, "only_lengthens", lambda *_: False)
+    expected, plain_runs = outcomes(counts_traffic=True)
+    assert found == expected
+    assert (fast_runs < plain_runs) == (subject.scenario.bus is None)
 
 
 @pytest.mark.slow
@@ -109,7 +110,7 @@ def test_screening_keeps_the_turning_points(seed, monkeypatch):
 def test_a_trial_counts_its_elections():
     cut = "event=[{at_s=0, do='cut', link='knee-hip'}]"
     healthy, split = (
-        run_trial(Trial(load("paper", ["run.duration_s=0.3", *events]), Plan()))
+        Trial(load("paper", ["run.duration_s=0.3", *events]), Plan()).evaluate()
         for events in ([], [cut])
     )
     assert healthy.failed_elections == 0

@@ -5,6 +5,7 @@ from random import Random
 
 import pytest
 
+from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.requirements import is_recovery
 from decmesh.recording.trajectory import simulated
@@ -17,7 +18,6 @@ from decmesh.tolerance.plans.plan_space import PlanSpace
 from decmesh.tolerance.plans.start_times import StartTimes
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.trials.runner import PlanRunner
-from decmesh.tolerance.trials.trial import TRIALS
 from tests.decmesh.tolerance.models import Pool
 
 ROBUST = ("board.*.initial_deg=0", "failsafe.mode=fail-operational", "unattended.how=braked")
@@ -28,7 +28,7 @@ pytestmark = pytest.mark.slow
 def running(folder, *settings, allowed=()):
     subject = Subject(read_scenario("paper")._replace(tree=tree_of("paper", settings)), 0.4)
     with Journal(study_folder(folder / "out", "paper")) as journal:
-        runner = PlanRunner(subject, Sweep(TRIALS, journal, Pool()), allowed, lambda: None)
+        runner = PlanRunner(subject, Sweep(EVALUATIONS, journal, Pool()), allowed, lambda: None)
         assert not runner.run_fault_free().failed
         yield subject, runner
 

@@ -1,0 +1,126 @@
+"""Simulate a scenario in this process, follow it up and judge it."""
+
+from collections.abc import Callable
+
+from msgspec.structs import replace
+
+from decmesh.evaluation.judged_run import JudgedRequirement, JudgedRun, Numbers
+from decmesh.evaluation.policy import Policy, Reference, needs
+from decmesh.evaluation.recovery import (
+    can_end_early,
+    deviates,
+    has_recovered,
+    run_until_recovered,
+    trial_warnings,
+)
+from decmesh.evaluation.totals import longer_results
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.judgement import Reason
+from decmesh.metrics.judging.kinds import Category
+from decmesh.metrics.judging.requirement_result import RequirementResult
+from decmesh.metrics.judging.requirements import awaits_repair
+from decmesh.recording.trajectory import Simulation
+from plant_server.body.mujoco_profiler import profiler_paused
+from plant_server.session.record import FELL
+from protocol.robot.scenario import Scenario
+
+Measure = Callable[[RunAnalysis], Numbers]
+
+
+def evaluate(
+    scenario: Scenario,
+    policy: Policy,
+    reference: Reference | None = None,
+    *,
+    measure: Measure = lambda _analysis: {},
+) -> JudgedRun:
+    """Judge a scenario; with a `reference`, as a trial. `measure` adds numbers to each run."""
+    run, simulation = _attempt(scenario, policy, reference, measure)
+    runs = [run]
+    while reference and (longer := reference.longer):
+        if not needs(longer.length, runs[-1], policy, reference):
+            break
+        reference = longer.reference
+        shorter = (
+            simulation if longer.continues and simulation and simulation.can_lengthen else None
+        )
+        run, simulation = _attempt(longer.scenario, policy, reference, measure, shorter)
+        # The energy check at the end of the shorter run can make the later checks stricter.
+        if shorter and (run.error or shorter.plant.body.diverged):
+            run, simulation = _attempt(longer.scenario, policy, reference, measure)
+        runs.append(run)
+    for earlier in reversed(runs[:-1]):
+        run = replace(earlier, longer=run)
+    return run
+
+
+def _attempt(
+    scenario: Scenario,
+    policy: Policy,
+    reference: Reference | None,
+    measure: Measure,
+    simulation: Simulation | None = None,
+) -> tuple[JudgedRun, Simulation | None]:
+    """Judge one duration, in a new or a continued simulation. Only here is a crash a reason."""
+    try:
+        if simulation is None:
+            # In a trial, only a requirement can read the traffic.
+            counts_traffic = reference is None or bool(scenario.requirements)
+            simulation = Simulation(scenario, policy.custom, counts_traffic=counts_traffic)
+        else:
+            simulation.lengthen(scenario)
+        with profiler_paused():
+            if reference is not None:
+                return _trial(simulation, reference, measure), simulation
+            analysis = RunAnalysis(
+                simulation.finish(),
+                follow_up=policy.follow_up,
+                allow=policy.allow,
+                custom=policy.custom,
+            )
+            return JudgedRun.of(analysis, measure(analysis)), simulation
+    except Exception as error:  # One failed run must not stop the others.
+        if policy.raises:
+            raise
+        return JudgedRun.crashed(f"{type(error).__name__}: {error}"), None
+
+
+def _trial(simulation: Simulation, reference: Reference, measure: Measure) -> JudgedRun:
+    expected, own_ticks = reference.checkpoints, reference.own_ticks
+    can_recover = bool(expected) and can_end_early(simulation.scenario)
+    end_tick = reference.faults_end_tick if can_recover else None
+    if end_tick is None or own_ticks is None:
+        analysis = RunAnalysis(simulation.finish(), follow_up=FollowUpPolicy.REQUIREMENTS)
+    else:
+        analysis = run_until_recovered(simulation, max(end_tick, own_ticks), expected)
+    requirements = _trial_requirements(analysis, reference)
+    violations = (
+        Reason(Category.VIOLATION, result.message, subject=result.requirement)
+        for result in requirements
+        if (not result.met if reference.has_faults else result.fails_gate)
+    )
+    return JudgedRun(
+        analysis.trajectory.ending,
+        (*map(Reason.of, trial_warnings(analysis)), *violations),
+        JudgedRequirement.by_text(requirements),
+        elections=analysis.election_count,
+        failed_elections=analysis.failed_elections,
+        numbers=measure(analysis),
+        deviates=reference.has_faults and deviates(analysis.trajectory, expected),
+        recovered=end_tick is not None and has_recovered(analysis, end_tick, expected),
+    )
+
+
+def _trial_requirements(analysis: RunAnalysis, reference: Reference) -> list[RequirementResult]:
+    """Return the requirements that a run of this duration can decide.
+
+    The recovery from a fault of the scenario itself is never deferred, because no other run need
+    follow. A fall fails the run anyway, and leaves no time for a repair.
+    """
+    run, results = analysis.trajectory, analysis.requirements
+    if run.ending == FELL or reference.defers_recovery:
+        results = [result for result in results if not awaits_repair(analysis, result.measure)]
+    if reference.own_ticks is None:
+        return results
+    return longer_results(results, reference.added_energies, run.scenario.run.ticks * run.tick_s)

@@ -1,0 +1,122 @@
+"""The one stored result of a run: its ending, reasons, requirements and follow-up.
+
+It holds no option of a search, so a journal's entry can be judged again with other `--allow` kinds.
+"""
+
+from collections.abc import Iterable
+from typing import Any, NamedTuple, Self
+
+from msgspec import Struct
+
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging import gates
+from decmesh.metrics.judging.follow_up import FollowUp
+from decmesh.metrics.judging.judgement import Gate, Reason, Status
+from decmesh.metrics.judging.kinds import Category, VerdictKind
+from decmesh.metrics.judging.requirement_result import RequirementResult
+from plant_server.session.record import COMPLETE, CUT_OFF
+from protocol.process.streams import one_line
+
+CRASHED = "crashed"
+"""The ending of a run that an exception or the loss of its worker has ended."""
+Numbers = dict[str, Any]
+"""A caller's own values of a run. They must be JSON values if a journal stores them."""
+
+
+class JudgedRequirement(NamedTuple):
+    """The stored part of a `RequirementResult`."""
+
+    status: Status
+    message: str
+    value: float | None
+    limit: float
+
+    @classmethod
+    def by_text(cls, results: Iterable[RequirementResult]) -> dict[str, Self]:
+        """Return the results by the text of their requirements."""
+        return {
+            each.requirement: cls(
+                each.status,
+                each.message,
+                None if each.value is None else float(each.value),
+                each.limit,
+            )
+            for each in results
+        }
+
+
+class JudgedRun(Struct, frozen=True, omit_defaults=True):
+    """The evidence on one run. A gate selects the reasons that count."""
+
+    ending: str
+    reasons: tuple[Reason, ...]
+    requirements: dict[str, JudgedRequirement] = {}
+    follow_up: FollowUp | None = None
+    elections: int = 0
+    """The number of elections in the run; with two legs, those of both."""
+    failed_elections: int = 0
+    numbers: Numbers = {}
+    deviates: bool = False
+    """Whether a trial ended away from the fault-free motion."""
+    recovered: bool = False
+    """Whether it has returned to that motion for good, so that a longer run would add nothing."""
+    longer: "JudgedRun | None" = None
+    """The next longer run of a trial, if it needed one."""
+
+    @classmethod
+    def of(cls, analysis: RunAnalysis, numbers: Numbers) -> Self:
+        """Return the judgement of a run that is no trial, with the most serious reason first."""
+        return cls(
+            analysis.trajectory.ending,
+            analysis.judgement.reasons,
+            JudgedRequirement.by_text(analysis.requirements),
+            analysis.follow_up,
+            analysis.election_count,
+            analysis.failed_elections,
+            numbers,
+        )
+
+    @classmethod
+    def crashed(cls, message: str) -> Self:
+        """Return the result of a run that an error has ended."""
+        return cls(CRASHED, (Reason(Category.FATAL, one_line(" ".join(message.split()))),))
+
+    @property
+    def error(self) -> str | None:
+        """The message of the error that has ended this run or a longer one."""
+        if self.ending == CRASHED:
+            return self.reasons[0].message
+        return None if self.longer is None else self.longer.error
+
+    @property
+    def complete(self) -> bool:
+        """Whether the run neither collapsed nor ended early, except after its recovery."""
+        return is_complete(self.ending, self.reasons)
+
+    def counted(self, gate: Gate) -> list[Reason]:
+        """Return the reasons that a gate counts."""
+        return list(filter(gate.counts, self.reasons))
+
+    def test_gate(self, allow: Iterable[str], *, strict: bool = False) -> Gate:
+        """Return the gate of `test` and `explain`, which a fatal follow-up never passes."""
+        gate = gates.verdict_gate(strict=strict, allow=allow)
+        is_fatal = self.follow_up is not None and self.follow_up.is_fatal
+        return gates.binding_follow_up(gate) if is_fatal else gate
+
+    def problems(self, allow: Iterable[str], known: Iterable[Reason] = ()) -> tuple[Reason, ...]:
+        """Return the reasons that fail a trial. Only a complete run has allowed or known ones."""
+        if not self.complete:
+            return tuple(self.counted(gates.TRIAL))
+        return beyond(self.counted(gates.TRIAL.allowing(allow)), known)
+
+
+def is_complete(ending: str, reasons: Iterable[Reason]) -> bool:
+    """Return `JudgedRun.complete` for a run with this ending and these reasons."""
+    fell = any(reason.kind == VerdictKind.FALL for reason in reasons)
+    return ending in (COMPLETE, CUT_OFF) and not fell
+
+
+def beyond(reasons: Iterable[Reason], others: Iterable[Reason]) -> tuple[Reason, ...]:
+    """Return the reasons whose kind and subject none of the others has."""
+    known = {(other.kind, other.subject) for other in others}
+    return tuple(reason for reason in reasons if (reason.kind, reason.subject) not in known)
