@@ -287,6 +287,21 @@ def test_the_folders_of_metrics_import_only_from_lower_ones() -> None:
         assert imported - {folder} <= lower, folder
 
 
+def test_the_folders_of_tolerance_import_only_from_earlier_ones() -> None:
+    """The files beside the folders run a whole test, so no folder imports one."""
+    order = ["plans", "trials", "searches", "views"]
+    for index, folder in enumerate(order):
+        imported = {
+            target.split(".")[2]
+            for module, targets in _module_graph().items()
+            for target in targets
+            if module.startswith(f"decmesh.tolerance.{folder}.")
+            and target.startswith("decmesh.tolerance.")
+        }
+        assert folder in imported
+        assert imported <= set(order[: index + 1]), folder
+
+
 def test_only_the_judging_package_groups_kinds_of_warnings() -> None:
     """A list of kinds elsewhere would be a second rule for whether a run passes."""
     groups = {

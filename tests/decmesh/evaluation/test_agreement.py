@@ -1,0 +1,130 @@
+"""A fault gets the same verdict as a claim's trial and as an event of a tested scenario."""
+
+import os
+from contextlib import contextmanager
+from random import Random
+
+import pytest
+
+from decmesh.acceptance.runs import OwnRun
+from decmesh.evaluation.cases import EVALUATIONS
+from decmesh.metrics.judging.judgement import Status, status_for
+from decmesh.scenario.reading import read_scenario, tree_of
+from decmesh.sweep.journal import Journal, study_folder
+from decmesh.sweep.runner import Sweep
+from decmesh.tolerance.plans.claims import KINDS, SCALES, parse_claim
+from decmesh.tolerance.plans.faults import Fault, Plan, Target
+from decmesh.tolerance.plans.subject import Subject
+from decmesh.tolerance.searches.claim_spaces import claim_space
+from decmesh.tolerance.trials.runner import PlanRunner
+from tests.decmesh.tolerance.models import Pool
+
+pytestmark = pytest.mark.slow
+PLANS = int(os.environ.get("DECMESH_AGREEMENT_PLANS", "1"))
+"""The faults per kind of claim. With more than one, the follow-ups have their full lengths."""
+ROBUST = "failsafe.mode=fail-operational", "board.*.servo.torque_limit_nm=300"
+TWO_LEGS_KINDS = ("cut", "unplug", "loss", "motor-weak", "push")
+ONLY_TWO_LEGS = tuple(kind for kind in KINDS if kind.startswith("roll"))
+LATENT = '''
+class Latent:
+    """Works as before after an invalid IMU reading, but crashes much later."""
+
+    def __init__(self, config):
+        self.was_invalid = False
+
+    def torque_nm(self, seen):
+        imu_rad = seen.observation.readings.imu_rad
+        self.was_invalid |= imu_rad != imu_rad
+        assert not (self.was_invalid and seen.tick == 2000)
+        return -1500.0 * seen.error_rad - 300.0 * seen.rate_rad_s
+'''
+POLE = """
+controller = "latent:Latent"
+run = {duration_s = 0.5, tick_ms = 5}
+election.enabled = false
+[[board]]
+joint = "ankle"
+controls = "body-sway"
+initial_deg = 0.1
+lumped_delay_ms = 5
+imu = true
+link = {name = "pole", mass_kg = 60, length_m = 1.6, com_m = 0.9}
+"""
+
+
+@contextmanager
+def running(folder, name, settings, claims):
+    source = read_scenario(name)._replace(tree=tree_of(name, settings))
+    subject = Subject(source, 0.1, claims)
+    with Journal(study_folder(folder / "out", "agreement")) as journal:
+        runner = PlanRunner(subject, Sweep(EVALUATIONS, journal, Pool()), (), lambda: None)
+        assert not runner.run_fault_free().failed
+        assert runner.late_failure() is None
+        yield subject, runner
+
+
+def event_status(subject, plan):
+    run = OwnRun(subject.scenario_of(plan), frozenset(), 0).evaluate()
+    return status_for(run.counted(run.test_gate(())))
+
+
+def shorten_follow_ups(monkeypatch):
+    for module in ("metrics.judging.follow_up", "metrics.analysis", "tolerance.plans.subject"):
+        for name, seconds in (("TAIL_S", 0.5), ("FOLLOW_UP_S", 1.5), ("TWO_LEGS_S", 2.5)):
+            monkeypatch.setattr(f"decmesh.{module}.{name}", seconds, raising=False)
+
+
+@pytest.mark.parametrize(
+    ("name", "settings", "kinds"),
+    [
+        ("paper", ROBUST, [kind for kind in KINDS if kind not in ONLY_TWO_LEGS]),
+        ("computed-torque", ROBUST[1:], ("cut", "unplug", "delay", "imu", "imu-drift", "push")),
+        ("biped", (*ROBUST[1:], "event=[]"), (*TWO_LEGS_KINDS, *ONLY_TWO_LEGS)),
+    ],
+    ids=["one leg", "custom controller", "two legs"],
+)
+def test_a_trial_and_an_event_agree(name, settings, kinds, tmp_path, monkeypatch):
+    if name == "biped":
+        pytest.importorskip("mujoco")
+    if PLANS == 1:
+        shorten_follow_ups(monkeypatch)
+    claims = [parse_claim(f"{kind}={SCALES[KINDS[kind]].example}") for kind in kinds]
+    with running(tmp_path, name, ["run.duration_s=0.6", *settings], claims) as (subject, runner):
+        spaces = [claim_space(claim, subject) for claim in claims]
+        plans = [plan for each in spaces for plan in Random(0).sample(each.required(), PLANS)]
+        for plan, outcome in zip(plans, runner.run(plans), strict=True):
+            own = subject.scenario_of(plan)
+            longer = plan._replace(length="follow-up")
+            assert subject.longer_scenario(longer, own) == subject.scenario_of(longer)
+            # A failure after the event's follow-up must show in the file of its finding.
+            status = event_status(
+                subject, plan._replace(length=outcome.length if outcome.failed else "own")
+            )
+            assert (status is not Status.PASS) if outcome.failed else (status is not Status.FAIL), (
+                plan
+            )
+
+
+@pytest.mark.parametrize(("drift_deg_s", "fails"), [(0.1, True), (0.001, False)])
+def test_a_drift_is_followed_although_the_motion_matches(drift_deg_s, fails, tmp_path):
+    plan = Plan((Fault(Target("drift", "hip.imu", (2,)), 600, 1, drift_deg_s, lasting=True),))
+    claims = [parse_claim("imu-drift=0.1deg/s")]
+    with running(tmp_path, "paper", ["run.duration_s=2", ROBUST[0]], claims) as (subject, runner):
+        (outcome,) = runner.run([plan])
+    assert (outcome.failed, outcome.length) == (fails, "follow-up" if fails else "extended")
+    assert (event_status(subject, plan) is Status.FAIL) == fails
+
+
+def test_custom_code_is_followed_although_the_motion_matches(tmp_path):
+    (tmp_path / "latent.py").write_text(LATENT, encoding="utf-8")
+    (file := tmp_path / "pole.toml").write_text(POLE, encoding="utf-8")
+    plan = Plan((Fault(Target("sensor", "ankle.imu", (0,)), 20, 2, "off"),))
+    with running(tmp_path, str(file), [], [parse_claim("imu=10ms")]) as (subject, runner):
+        (outcome,) = runner.run([plan])
+    assert ("controller-fault" in outcome.kinds, outcome.length) == (True, "follow-up")
+    assert event_status(subject, plan) is Status.FAIL
+
+
+def test_a_weak_motor_of_two_legs_is_followed_as_long_as_its_event():
+    subject = Subject(read_scenario("biped"), 0.1, [parse_claim("motor-weak=50%")])
+    assert subject.ticks_of("follow-up") == subject.ticks + round(30.0 / subject.tick_s)
