@@ -7,6 +7,7 @@ from typing import NamedTuple, TypeVar
 import numpy as np
 
 from decmesh.launch.forks import map_in_forks
+from decmesh.launch.machine_errors import machine_checked
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
@@ -120,7 +121,8 @@ class Verification:
         pending = list(new.values())
         pure = all(is_pure(run.scenario, self._modules) for run in pending)
         processes = self._processes if pure else 1
-        results = map_in_forks(lambda i: work(*pending[i]), len(pending), processes)
+        checked = machine_checked()(work)
+        results = map_in_forks(lambda i: checked(*pending[i]), len(pending), processes)
         return list(zip(new, results, strict=True))
 
 

@@ -7,6 +7,7 @@ from math import inf, nextafter
 from typing import Any, NamedTuple
 
 from decmesh.launch.emulation import reject_serial_chips
+from decmesh.launch.machine_errors import machine_checked, note_error
 from decmesh.metrics.injected.fault_free import without_faults
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.stability.parts import Parts, with_parts
@@ -79,6 +80,7 @@ class TuningResult(NamedTuple):
     """The occupancies of the sockets that were tuned for; empty if there are no sockets."""
 
 
+@machine_checked()
 def tune_gains(
     source: WrittenScenario,
     kinds: Collection[Kind] = KINDS,
@@ -170,7 +172,8 @@ def _evaluate(
         if scenario.has_two_legs:  # Only the verification runs in 3D.
             return _worst(list(map(with_enough_steps, planar_robots(scenario).values())), to_beat)
         return _worst(list(fixed_robots(scenario, modules).values()), to_beat)
-    except (ScenarioError, ModuleError):  # For example, too stiff for `run.substeps`.
+    except (ScenarioError, ModuleError) as error:  # For example, too stiff for `run.substeps`.
+        note_error(error)
         return Evaluation(INVALID, RESOLVE_WORK)
 
 

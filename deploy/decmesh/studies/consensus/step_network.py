@@ -14,6 +14,7 @@ from dataclasses import replace
 
 import numpy as np
 
+from decmesh.launch.machine_errors import note_error
 from decmesh.recording.bus_history import IdentifierUse
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.graphs import Topology, arc_table
@@ -55,6 +56,7 @@ def run_step_case(case: ConsensusCase) -> tuple[list[Epoch], str | None]:
         while len(epochs) < case.epochs:
             epochs.append(network.run_epoch(len(epochs)))
     except (_BoardFailedError, ScenarioError) as error:
+        note_error(error)
         failed = range(len(epochs), case.epochs)
         epochs += [Epoch(number, None, 0, wrong=False, faulted=True) for number in failed]
         place = f"{case.network} of {case.boards} boards with {loss_label(case.loss)} loss"
