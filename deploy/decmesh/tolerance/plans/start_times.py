@@ -1,11 +1,16 @@
 """The distribution of start times: the whole scenario, more densely at motion and events."""
 
+from bisect import bisect_left
+from collections import Counter
 from collections.abc import Callable, Collection, Sequence
+from math import ceil
+from operator import add
 from random import Random
 
 import numpy as np
 
 from decmesh.tolerance.plans.faults import Plan
+from protocol.robot.settings import ElectionSettings
 
 UNIFORM_SHARE, MOTION_SHARE, EVENT_SHARE = 0.6, 0.25, 0.15
 AFTER_EVENT_BINS = 4
@@ -30,6 +35,71 @@ def early_starts(
         plans = [plans[min(int(place * len(plans)), len(plans) - 1)] for place in places]
     random.shuffle(plans)
     return plans
+
+
+def round_starts(
+    election: ElectionSettings, ticks: int, count_max: int, random: Random, *, is_tiled: bool
+) -> list[int]:
+    """Return ticks in the elections of a whole run, equally many for the opening and each round.
+
+    Consecutive elections form groups that have every round once. Their order is random, because
+    the leaders can alternate regularly. For faults that are to leave no gap (`is_tiled`), the
+    rounds descend instead, so that each fault covers the ticks that the next one vacates.
+    """
+    phases, epochs = range(election.rounds, -1, -1), ceil(ticks / election.period_ticks)
+    count = min(max(epochs, len(phases)), count_max)
+    if not is_tiled:  # With few elections, up to half of the faults try more rounds of each.
+        count = max(count, min(epochs * len(phases), count_max // 2))
+    openings = [epochs * i // count * election.period_ticks for i in range(count)]
+    groups = []
+    for first in range(0, count, len(phases)):
+        order = phases if is_tiled else random.sample(phases, len(phases))
+        groups.append(list(map(add, openings[first : first + len(phases)], order)))
+    random.shuffle(groups)
+    return [tick for group in groups for tick in group]
+
+
+def moved_to(
+    start_ticks: Sequence[int],
+    plans: Sequence[Plan],
+    fixed: Sequence[Plan],
+    permits: Callable[[Plan], bool],
+    *,
+    is_tiled: bool,
+) -> list[Plan]:
+    """Move the nearest of some faults to each start tick. All are equally long, as are `fixed`.
+
+    A plan that is impossible or a duplicate stays, because it costs no run where it is. The runs
+    for `plans` and `fixed` therefore never become more. With `is_tiled`, no move opens a gap.
+    """
+    moved, counts = list(plans), Counter(filter(permits, (*plans, *fixed)))
+    fault_ticks = plans[0].faults[0].ticks
+    taken = sorted(map(_start, counts))
+    movable = {_start(plan): i for i, plan in enumerate(plans) if counts[plan] == 1}
+    for tick in start_ticks:
+        if movable.pop(tick, None) is not None or tick in taken:
+            continue
+        with_tick = sorted([*taken, tick])
+        free = [old for old in movable if not is_tiled or _is_covered(old, with_tick, fault_ticks)]
+        if not free:
+            continue
+        old = min(free, key=lambda old: abs(old - tick))
+        plan = Plan((plans[movable[old]].faults[0]._replace(start_tick=tick),))
+        if permits(plan):
+            moved[movable.pop(old)], taken = plan, with_tick
+            taken.remove(old)
+    return moved
+
+
+def _start(plan: Plan) -> int:
+    return plan.faults[0].start_tick
+
+
+def _is_covered(start_tick: int, sorted_starts: list[int], fault_ticks: int) -> bool:
+    """Return whether the faults before and after one of some faults meet or overlap."""
+    i = bisect_left(sorted_starts, start_tick)
+    has_neighbours = 0 < i < len(sorted_starts) - 1
+    return has_neighbours and sorted_starts[i + 1] - sorted_starts[i - 1] <= fault_ticks
 
 
 class StartTimes:

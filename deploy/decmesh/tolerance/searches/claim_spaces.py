@@ -4,7 +4,7 @@ A milder fault can fail where a more severe one passes, so every claim is tested
 too. A fault with a start time is confirmed for each of its targets separately, by:
 
 1. faults at the limit that start early, as in the tolerance table, for each fault type;
-2. faults at the limit all over the scenario, and at its events;
+2. faults at the limit all over the scenario, in each round of the elections, and at its events;
 3. `SAMPLES` faults of evenly spread severity, at independent, uniformly random times;
 4. very mild faults, of a half, a quarter, ... of the limit.
 
@@ -46,7 +46,7 @@ from decmesh.tolerance.plans.faults import (
     seconds,
     sensor_targets,
 )
-from decmesh.tolerance.plans.start_times import StartTimes, early_starts
+from decmesh.tolerance.plans.start_times import StartTimes, early_starts, moved_to, round_starts
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.loss import CONFIDENCE, FAILURE_PROBABILITY
 from protocol.robot.events import DELAY_TICKS_MAX
@@ -62,6 +62,8 @@ DRAWS_MAX = 200
 """Start times that are tried for a fault, since it can be impossible at some."""
 IMPAIRMENTS = ("loss", "bursts", "jitter", "duplicate", "reorder", "corrupt")
 SIGNED = ("offset", "drift", "push")
+IN_ROUNDS = ("cut", "one-way", "cut-all", "flap", "delay", "unplug", "sensor")
+"""The faults that can take a vote or a board out of an election that is under way."""
 
 
 @dataclass(frozen=True)
@@ -133,25 +135,29 @@ class TimedSpace:
         missing = (target for target in self.targets if target not in tested)
         return list(dict.fromkeys(f"{target.kind} {target.name}" for target in missing))
 
-    def _required_of(self, target: Target) -> Iterator[Plan]:
+    def _required_of(self, target: Target) -> list[Plan]:
         subject, variants = self.subject, _variants(target)
         name = f"{target.name}{target.direction_deg or ''}"
         random = Random(f"{subject.scenario.run.seed} {target.kind} {name}")  # noqa: S311
+        early = []
         for variant in variants:
             at_limit = partial(self._plan, target, variant, 1.0, random)
-            yield from early_starts(at_limit, subject.permits, subject.early_ticks, random)
-        for variant, start_tick in zip(cycle(variants), self._spread_starts(target, random)):
-            yield self._plan(target, variant, 1.0, random, start_tick)
-        severities = [(step + 1 - random.random()) / SAMPLES for step in range(SAMPLES)]
-        for severity in severities:
-            mild = partial(self._plan, target, random.choice(variants), severity, random)
-            yield from self._possible(mild, subject.ticks, random)
-        for variant, halvings in zip(cycle(variants), range(1, HALVINGS + 1)):
-            mild = partial(self._plan, target, variant, 0.5**halvings, random)
-            yield from self._possible(mild, subject.early_ticks, random)
+            early += early_starts(at_limit, subject.permits, subject.early_ticks, random)
+        tiles, at_events = self._spread_starts(target, random)
+        spread = [
+            self._plan(target, variant, 1.0, random, start_tick)
+            for variant, start_tick in zip(cycle(variants), tiles + at_events)
+        ]
+        later = [*spread[len(tiles) :], *self._milder(target, random)]
+        # The first one stays, because a robot is most vulnerable when it is released.
+        early.append(spread[0])
+        return [*early, *self._in_rounds(spread[1 : len(tiles)], early + later, random), *later]
 
-    def _spread_starts(self, target: Target, random: Random) -> list[int]:
-        """Return the start ticks of step 2. Up to `TILES_MAX` outages leave no gap."""
+    def _spread_starts(self, target: Target, random: Random) -> tuple[list[int], list[int]]:
+        """Return the evenly spaced start ticks of step 2, and those at events.
+
+        Up to `TILES_MAX` outages leave no gap.
+        """
         subject = self.subject
         (sample,) = self._plan(target, _variants(target)[0], 1.0, random, 0).faults
         needed = ceil(subject.ticks / sample.ticks)
@@ -160,7 +166,29 @@ class TimedSpace:
         events = times.event_ticks[:: ceil(len(times.event_ticks) / EVENTS_MAX) or 1]
         around = [max(tick - sample.ticks // 2, 0) for tick in events]
         tiles = [subject.ticks * tile // count for tile in range(count)]
-        return list(map(times.free, [*tiles, *events, *around]))
+        return list(map(times.free, tiles)), list(map(times.free, events + around))
+
+    def _in_rounds(self, spread: list[Plan], others: list[Plan], random: Random) -> list[Plan]:
+        """Move evenly spaced faults into the rounds. They tend to start in one tick of an epoch."""
+        subject, (sample,) = self.subject, spread[0].faults
+        election = subject.scenario.election
+        if not election.enabled or sample.target.kind not in IN_ROUNDS:
+            return spread
+        is_tiled = not sample.lasting and sample.ticks * TILES_MAX >= subject.ticks
+        starts = round_starts(election, subject.ticks, len(spread) + 1, random, is_tiled=is_tiled)
+        fixed = list(filter(self.is_at_limit, others))
+        return moved_to(starts, spread, fixed, subject.permits, is_tiled=is_tiled)
+
+    def _milder(self, target: Target, random: Random) -> Iterator[Plan]:
+        """Yield the plans of steps 3 and 4."""
+        subject, variants = self.subject, _variants(target)
+        severities = [(step + 1 - random.random()) / SAMPLES for step in range(SAMPLES)]
+        for severity in severities:
+            mild = partial(self._plan, target, random.choice(variants), severity, random)
+            yield from self._possible(mild, subject.ticks, random)
+        for variant, halvings in zip(cycle(variants), range(1, HALVINGS + 1)):
+            mild = partial(self._plan, target, variant, 0.5**halvings, random)
+            yield from self._possible(mild, subject.early_ticks, random)
 
     def _possible(self, plan_at: Callable[[int], Plan], ticks: int, random: Random) -> list[Plan]:
         """Return a possible plan that starts at a random one of the first `ticks`, if any."""
