@@ -12,6 +12,7 @@ from tempfile import TemporaryDirectory
 from decmesh.acceptance.runs import OwnRun, own_numbers
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.failure import writing
+from decmesh.launch.machine_errors import machine_checked
 from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from decmesh.launch.run import run as launch
 from decmesh.metrics.analysis import RunAnalysis
@@ -44,6 +45,7 @@ class _BoardError(Exception):
     """A board kept the run from beginning."""
 
 
+@machine_checked()
 def run_in_processes(run: OwnRun, folder: Path, deadline: float | None) -> JudgedRun:
     """Judge a scenario's own run, with temporary files in `folder`.
 

@@ -1,6 +1,7 @@
 """Simulate a scenario in this process, follow it up and judge it."""
 
 from collections.abc import Callable
+from contextlib import nullcontext
 
 from msgspec.structs import replace
 
@@ -14,6 +15,8 @@ from decmesh.evaluation.recovery import (
     trial_warnings,
 )
 from decmesh.evaluation.totals import longer_results
+from decmesh.launch.call_watch import searching
+from decmesh.launch.machine_errors import crash_text, machine_checked
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Reason
@@ -28,6 +31,7 @@ from protocol.robot.scenario import Scenario
 Measure = Callable[[RunAnalysis], Numbers]
 
 
+@machine_checked()
 def evaluate(
     scenario: Scenario,
     policy: Policy,
@@ -35,7 +39,10 @@ def evaluate(
     *,
     measure: Measure = lambda _analysis: {},
 ) -> JudgedRun:
-    """Judge a scenario; with a `reference`, as a trial. `measure` adds numbers to each run."""
+    """Judge a scenario; with a `reference`, as a trial. `measure` adds numbers to each run.
+
+    Raises `MachineError`, whatever the policy.
+    """
     run, simulation = _attempt(scenario, policy, reference, measure)
     runs = [run]
     while reference and (longer := reference.longer):
@@ -70,7 +77,7 @@ def _attempt(
             simulation = Simulation(scenario, policy.custom, counts_traffic=counts_traffic)
         else:
             simulation.lengthen(scenario)
-        with profiler_paused():
+        with profiler_paused(), nullcontext() if reference is None else searching():
             if reference is not None:
                 return _trial(simulation, reference, measure), simulation
             analysis = RunAnalysis(
@@ -83,7 +90,7 @@ def _attempt(
     except Exception as error:  # One failed run must not stop the others.
         if policy.raises:
             raise
-        return JudgedRun.crashed(f"{type(error).__name__}: {error}"), None
+        return JudgedRun.crashed(crash_text(error)), None
 
 
 def _trial(simulation: Simulation, reference: Reference, measure: Measure) -> JudgedRun:

@@ -4,6 +4,7 @@
    path leads to the copy. The original is never touched, so the process may be killed at any time.
 2. New files and folders are created as usual, because they replace nothing.
 3. A folder that exists is not removed, and may be created again.
+4. `logging` writes to no file, because the handlers of the first run outlive it.
 
 This replaces the functions of Python that take paths. It does not reach other programs or C code,
 and it leaves alone the threads that were running before.
@@ -12,6 +13,7 @@ and it leaves alone the threads that were running before.
 import builtins
 import gc
 import io
+import logging
 import os
 import shutil
 import sys
@@ -38,15 +40,18 @@ class _Copies:
         self._inside = threading.local()
         self.has_ended = False
 
+    def applies(self) -> bool:
+        """Return whether the calling thread runs the code of the block."""
+        return not self.has_ended and threading.current_thread() not in self._other_threads
+
     def redirected(self, function: _Function, redirect: _Function) -> _Function:
         """Wrap a function. A library that keeps the wrapper gets the original after the block."""
 
         @wraps(function)
         def wrapper(*arguments: Any, **options: Any) -> Any:
             is_exempt = (
-                self.has_ended
+                not self.applies()
                 or vars(self._inside)
-                or threading.current_thread() in self._other_threads
                 or not arguments
                 or not isinstance(arguments[0], str | bytes | os.PathLike)
                 or any(name.endswith("dir_fd") and fd is not None for name, fd in options.items())
@@ -129,6 +134,7 @@ def protected_files() -> Iterator[None]:
     gc.collect()  # The controllers of the first run may write their files when they are freed.
     copies = _Copies()
     with ExitStack() as stack:
+        stack.enter_context(_file_logging_paused(copies.applies))
         for table, name, redirect in _redirects(copies):
             if name in table:
                 stack.callback(table.__setitem__, name, table[name])
@@ -140,6 +146,17 @@ def protected_files() -> Iterator[None]:
             copies.has_ended = True
             if copies.folder is not None:
                 shutil.rmtree(copies.folder, ignore_errors=True)
+
+
+@contextmanager
+def _file_logging_paused(applies: Callable[[], bool]) -> Iterator[None]:
+    handler_class: Any = logging.FileHandler
+    handle = handler_class.handle
+    handler_class.handle = lambda handler, record: applies() or handle(handler, record)
+    try:
+        yield
+    finally:
+        handler_class.handle = handle
 
 
 def _redirects(copies: _Copies) -> Iterator[tuple[dict[Any, Any], str | None, _Function]]:

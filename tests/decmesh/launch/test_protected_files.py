@@ -114,6 +114,15 @@ def test_the_files_of_the_first_run_stay(tmp_path, monkeypatch, write):
 
 
 @pytest.mark.slow
+def test_a_log_handler_of_the_first_run_writes_nothing(tmp_path):
+    with closing(logging.FileHandler(tmp_path / "log")) as handler:
+        with protected_files():
+            handler.handle(logging.makeLogRecord({"msg": "during"}))
+        handler.handle(logging.makeLogRecord({"msg": "after"}))
+    assert (tmp_path / "log").read_bytes() == b"after\n"
+
+
+@pytest.mark.slow
 def test_new_files_and_folders_are_real(tmp_path):
     with protected_files():
         for text in ("first", "second"):

@@ -10,6 +10,8 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from decmesh.launch.forks import call_isolated
+from decmesh.launch.machine_errors import MachineError, note_error
+from decmesh.launch.protected_files import protected_files
 from decmesh.metrics.injected.lost_events import FaultId
 from decmesh.metrics.judging.follow_up import FollowUp, is_built_in, last_open_epoch
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict
@@ -46,7 +48,8 @@ def simulate_follow_up(
 
     If `known` is None, no fault is followed, and the result has only the next leaders.
     Outside a test, a failure that the fault-free robot has too counts only if it is fatal.
-    Custom code runs in a fork, so that it can neither print, hang nor end this process.
+    Custom code runs in a fork, so that it can neither print, hang nor end this process. It
+    changes only copies of the files that the run has written.
     With `continued`, which only a test has, nothing is simulated.
     """
     run = metrics.trajectory
@@ -58,7 +61,17 @@ def simulate_follow_up(
     if continued or is_built_in(run.scenario):
         return work()
     timeout_s = TIMEOUT_S_MIN + SLOWDOWN_MAX * run.wall_s * ticks / run.ticks
-    return call_isolated(work, timeout_s) or FollowUp(0.0, obstacle="custom code hung or exited")
+    try:
+        result = call_isolated(protected_files()(work), timeout_s)
+    except MachineError as error:
+        return _obstructed(error)
+    return result or FollowUp(0.0, obstacle="custom code hung or exited")
+
+
+def _obstructed(error: Exception) -> FollowUp:
+    """Let a single run keep its results. A command that judges runs gets the error too."""
+    note_error(error)
+    return FollowUp(0.0, obstacle=one_line(str(error)))
 
 
 def _simulate(
@@ -82,7 +95,7 @@ def _simulate(
             fault_free = simulated(replace(scenario, events=(), link_faults=()), custom)
             problems = _beyond(problems, _failures(RunMetrics(fault_free)))
     except (ConflictError, ScenarioError, OSError) as error:
-        return FollowUp(0.0, obstacle=one_line(str(error)))
+        return _obstructed(error)
     end_tick = longer.collapse.tick if longer.collapse else longer.trajectory.end_tick
     simulated_s = round(max(end_tick - run.end_tick, 0) * run.tick_s, 9)
     legs = [each.legs.values() or [each] for each in (metrics, longer)]

@@ -56,6 +56,10 @@ def can_judge(
         return not (is_gate and _has_faults(scenario))
     inputs = {"late_plugs": late_plugs(scenario), "allow": sorted(set(allow))}
     is_current = all(evidence.get(name, value) == value for name, value in inputs.items())
+    # A follow-up that decided nothing may have met a full disk, which release 0.5.0 stored.
+    is_undecided = any(name == Category.UNDECIDED.value for name, _ in evidence["reasons"])
+    if is_undecided and "late_plugs" in evidence:
+        return False
     return is_current and not (is_gate and evidence["lacks_follow_up"])
 
 
