@@ -86,8 +86,9 @@ class WorkCount:
     @property
     def done(self) -> float:
         """The finished work and the ticks of the running meters. Another thread may read it."""
+        finished = self._finished  # First, so that a run that ends now is not counted twice.
         running = sum(min(meter.ticks, ticks) for meter, ticks in self._running.copy().items())
-        self._highest = max(self._highest, self._finished + running)
+        self._highest = max(self._highest, finished + running)
         return min(self._highest, self.total)
 
     def start_run(self, ticks: int) -> TickMeter | None:
@@ -102,10 +103,11 @@ class WorkCount:
         meter.ticks, self._running[meter] = 0, ticks
         return meter
 
-    def end_run(self, meter: TickMeter | None) -> None:
-        """Stop counting a meter. The caller then adds the run as finished work."""
+    def end_run(self, meter: TickMeter | None, ticks: int) -> None:
+        """Replace a meter by the finished work of its run."""
         if meter is not None:
             self._running.pop(meter, None)
+        self(ticks)
 
     def close(self) -> None:
         """Remove the file of the meters."""

@@ -26,9 +26,7 @@ def test_unfinished_runs_count_up_to_their_share(work):
     assert work.done == 100
     in_worker(second, 900)
     assert work.done == 500
-    work.end_run(second)
-    assert work.done == 500
-    work(400)
+    work.end_run(second, 400)
     work.start_run(200)
     assert work.done == 500
 

@@ -1,6 +1,5 @@
 """Judgements and the results of claims as checks, with the commands that show their failures."""
 
-import shlex
 from collections.abc import Iterator
 
 from decmesh.acceptance.results import Check
@@ -8,12 +7,14 @@ from decmesh.acceptance.runs import FAULTS
 from decmesh.acceptance.specification import Specification
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.metrics.judging.judgement import Status, status_for
+from decmesh.scenario.requirements import parse_requirement
 from decmesh.stability.rounds import election_remedy
 from decmesh.tolerance.plans.faults import seconds
 from decmesh.tolerance.searches.results import ClaimResult, Finding
 from decmesh.tolerance.views.claim_text import claim_result, election_text
 from decmesh.tolerance.views.result_text import duration, failure_kinds
 from protocol.counts import counted
+from protocol.process.shell import quote_path
 
 CLAIM_STATUS = {"holds": Status.PASS, "fails": Status.FAIL, "unconfirmed": Status.INCONCLUSIVE}
 
@@ -22,7 +23,8 @@ def untested_checks(spec: Specification, why: str) -> Iterator[Check]:
     """Yield all checks of a scenario, as they stand without any run."""
     run = Check(spec.name, "run", "run", Status.INCONCLUSIVE, f"not tested, because {why}")
     yield run
-    yield from (run._replace(kind="requirement", name=text) for text in spec.scenario.requirements)
+    for text in spec.scenario.requirements:
+        yield run._replace(kind="requirement", name=text, limit=parse_requirement(text).limit)
     if spec.has_programs:
         run = run._replace(message=_program_obstacle(spec))
     yield from (run._replace(kind="claim", name=claim.text) for claim in spec.claims)
@@ -44,11 +46,11 @@ def own_checks(spec: Specification, result: JudgedRun, file: str) -> Iterator[Ch
     message, *further = lines or [_extent(spec, result)]
     run = Check(spec.name, "run", "run", status_for(general), message, further)
     yield _with_commands(spec, run, file) if general else run
-    for text, (status, message, *_) in result.requirements.items():
+    for text, (status, message, value, limit) in result.requirements.items():
         reasons = [reason for reason in objections if reason.subject == text]
         # The gate has accepted any doubt for which it counts no reason.
         shown = status if reasons or general else Status.PASS
-        check = Check(spec.name, "requirement", text, shown, message)
+        check = Check(spec.name, "requirement", text, shown, message, value=value, limit=limit)
         yield _with_commands(spec, check, file) if reasons else check
 
 
@@ -87,7 +89,7 @@ def _extent(spec: Specification, result: JudgedRun) -> str:
 
 
 def _with_commands(spec: Specification, check: Check, file: str) -> Check:
-    argument = shlex.quote(f"./{file}" if file.startswith("-") else file)
+    argument = quote_path(file)
     is_explicable = check.status is Status.FAIL and not spec.has_programs
     explain = f"decmesh explain {argument}" if is_explicable else None
     return check._replace(file=file, reproduce=f"decmesh test {argument}", explain=explain)

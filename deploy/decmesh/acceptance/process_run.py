@@ -18,7 +18,7 @@ from decmesh.launch.run import run as launch
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy, longest_test_ticks
 from decmesh.metrics.results import open_spool
-from decmesh.progress import err, tick_progress
+from decmesh.progress import TickBar, err
 from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import epochs
 from decmesh.recording.reading import collect
@@ -46,7 +46,7 @@ class _BoardError(Exception):
 
 
 @machine_checked()
-def run_in_processes(run: OwnRun, folder: Path, deadline: float | None) -> JudgedRun:
+def run_in_processes(run: OwnRun, folder: Path, deadline: float | None, bar: TickBar) -> JudgedRun:
     """Judge a scenario's own run, with temporary files in `folder`.
 
     Raises `TimeLimitError` after a `deadline` of `time.monotonic`, and `FailedError` if the
@@ -60,37 +60,36 @@ def run_in_processes(run: OwnRun, folder: Path, deadline: float | None) -> Judge
         directory = TemporaryDirectory(prefix="run-", dir=folder)
     with directory as name:
         try:
-            source = _record(longest, Path(name), deadline)
+            source = _record(longest, Path(name), deadline, bar)
         except _BoardError as error:
             return JudgedRun.crashed(str(error))
         analysis = _analysis(run, source)
         return JudgedRun.of(analysis, own_numbers(analysis))
 
 
-def _record(scenario: Scenario, folder: Path, deadline: float | None) -> RecordSource:
+def _record(scenario: Scenario, folder: Path, deadline: float | None, bar: TickBar) -> RecordSource:
     started_s = time.monotonic()
-    with tick_progress(scenario.name, scenario) as bar:
 
-        def check_time() -> None:
-            now_s = time.monotonic()
-            if deadline is not None and now_s >= deadline:
-                raise TimeLimitError
-            # The plant waits for a board that has not enrolled, whatever its timeout.
-            if not bar.tick and now_s - started_s > START_TIMEOUT_S:
-                programs = ", ".join(scenario.rig.commands)
-                raise _BoardError(
-                    f"the run did not begin within {START_TIMEOUT_S:g} s; check that the program"
-                    f" of {programs} enrols, with decmesh conform"
-                )
+    def check_time() -> None:
+        now_s = time.monotonic()
+        if deadline is not None and now_s >= deadline:
+            raise TimeLimitError
+        # The plant waits for a board that has not enrolled, whatever its timeout.
+        if not bar.tick and now_s - started_s > START_TIMEOUT_S:
+            programs = ", ".join(scenario.rig.commands)
+            raise _BoardError(
+                f"the run did not begin within {START_TIMEOUT_S:g} s; check that the program"
+                f" of {programs} enrols, with decmesh conform"
+            )
 
-        watch = LaunchWatch(bar, err.print_line, on_poll=check_time)
-        options = ["--patience", f"{TIMEOUT_S:g}s"]
-        try:
-            code = launch(scenario, folder, twin=False, watch=watch, plant_options=options)
-        except RunFailedError as error:
-            if error.code != ExitCode.PEER_LOST:
-                raise
-            raise _BoardError(f"{error} before the run began") from error
+    watch = LaunchWatch(bar, err.print_line, on_poll=check_time)
+    options = ["--patience", f"{TIMEOUT_S:g}s"]
+    try:
+        code = launch(scenario, folder, twin=False, watch=watch, plant_options=options)
+    except RunFailedError as error:
+        if error.code != ExitCode.PEER_LOST:
+            raise
+        raise _BoardError(f"{error} before the run began") from error
     if (source := open_spool(folder)) is None or code < 0 or code == ExitCode.NO_OUTPUT:
         line = f"the plant ended with code {code}, and {folder / SPOOL} is incomplete"
         raise RunFailedError(code if code > ExitCode.OK else ExitCode.PEER_LOST, line)

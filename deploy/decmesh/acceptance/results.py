@@ -1,17 +1,22 @@
 """The results of `decmesh test`. `as_json` gives the output of `--json`."""
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import groupby
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
 from decmesh.metrics.judging.judgement import Status, worst
 from decmesh.tabular.json_types import to_json_types
-from decmesh.tabular.junit import JunitCase
+from decmesh.tabular.junit import JunitCase, sharing_time
 from decmesh.tolerance.searches.results import ClaimResult
 
+FORMAT = 1
+"""The version of `test.json`. Adding a key does not change it."""
 COUNTED = {Status.FAIL: "failed", Status.INCONCLUSIVE: "inconclusive", Status.PASS: "passed"}
+Part = tuple[str, Literal["run", "claims"]]
+"""A scenario's name, and its own run or its claims."""
 
 
 class Check(NamedTuple):
@@ -37,6 +42,10 @@ class Check(NamedTuple):
     """For a failure, the command that finds its decisive events."""
     claim: ClaimResult | None = None
     """The figures of a claim whose search has started."""
+    value: float | None = None
+    """The measured value of a requirement; None if it is undefined or was not tested."""
+    limit: float | None = None
+    """The number with which a requirement compares its value."""
 
     @property
     def line(self) -> str:
@@ -79,7 +88,7 @@ class TestResult:
 
     def as_json(self) -> dict[str, Any]:
         """Return the result as plain JSON values."""
-        return {"status": self.status, **to_json_types(vars(self))}
+        return {"format": FORMAT, "status": self.status, **to_json_types(vars(self))}
 
     def __bool__(self) -> bool:
         return self.passed
@@ -99,11 +108,20 @@ def total_line(result: TestResult) -> str:
     return f"{result.status.upper()}: {', '.join(parts)}{unfinished}"
 
 
-def junit_cases(result: TestResult) -> Iterator[JunitCase]:
-    """Yield one case per check. An inconclusive one fails, as a skipped one would look fine."""
-    for check in result.checks:
-        if check.status is Status.PASS:
-            yield JunitCase(check.scenario, check.name, "passed", check.message)
-        else:
-            message, details = f"{check.status}: {check.message}", "\n".join(check.details)
-            yield JunitCase(check.scenario, check.name, "failure", message, details)
+def junit_cases(result: TestResult, times_s: Mapping[Part, float]) -> Iterator[JunitCase]:
+    """Yield one case per check. The checks of each part of the test share its time."""
+    for part, checks in groupby(result.checks, _part):
+        yield from sharing_time(map(_junit_case, checks), times_s.get(part, 0.0))
+
+
+def _part(check: Check) -> Part:
+    return check.scenario, "claims" if check.kind == "claim" else "run"
+
+
+def _junit_case(check: Check) -> JunitCase:
+    """An inconclusive check fails, as a skipped one would look fine."""
+    runs = max(check.claim.runs, 1) if check.claim else 1
+    if check.status is Status.PASS:
+        return JunitCase(check.scenario, check.name, "passed", check.message, runs=runs)
+    message, details = f"{check.status}: {check.message}", "\n".join(check.details)
+    return JunitCase(check.scenario, check.name, "failure", message, details, runs=runs)

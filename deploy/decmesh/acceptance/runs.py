@@ -12,6 +12,8 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.failsafe import advises_rules
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.sweep.runner import journal_key
+from decmesh.work_count import TickMeter, metered
+from plant_server.body.step_memo import memoised_steps
 from protocol.robot.scenario import Scenario
 from protocol.version import RELEASE
 
@@ -26,6 +28,7 @@ class OwnRun(NamedTuple):
     allow: frozenset[str]
     number: int
     """Its position in the test."""
+    meter: TickMeter | None = None
 
     def key(self) -> str:
         """Return the journal key."""
@@ -35,7 +38,9 @@ class OwnRun(NamedTuple):
 
     def evaluate(self) -> JudgedRun:
         """Run the scenario in-process, with the follow-up of a test."""
-        return evaluate(self.scenario, Policy(FollowUpPolicy.TEST, self.allow), measure=own_numbers)
+        policy = Policy(FollowUpPolicy.TEST, self.allow)
+        with memoised_steps(), metered(self.meter):
+            return evaluate(self.scenario, policy, measure=own_numbers)
 
     def accepts(self, stored: JudgedRun) -> bool:
         """Return whether a stored result has the `own_numbers`."""

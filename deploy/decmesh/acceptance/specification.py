@@ -16,6 +16,7 @@ from decmesh.tolerance.plans.claims import Claim, ClaimError, parse_claim
 from decmesh.tolerance.plans.options import StressOptions
 from decmesh.tolerance.stress_test import StressTest
 from protocol.process.scenario_loader import is_resolved
+from protocol.process.shell import set_options
 from protocol.robot.scenario import Scenario, ScenarioError, lockstep_overrides
 
 ALTERNATIVE = "or use decmesh run --strict"
@@ -82,9 +83,9 @@ def _claim_line(name: str, error: ClaimError) -> str:
 
 def _require_repeatable(scenario: Scenario) -> None:
     if scenario.realtime is not None:
-        overrides = " --set ".join(lockstep_overrides(scenario.rig.transport))
+        overrides = set_options(lockstep_overrides(scenario.rig.transport))
         raise ScenarioError(
-            f"run.mode: test needs deterministic runs, which realtime lacks; add --set {overrides},"
+            f"run.mode: test needs deterministic runs, which realtime lacks; add {overrides},"
             f" {ALTERNATIVE}"
         )
     reject_serial_chips(scenario, "test")

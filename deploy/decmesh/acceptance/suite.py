@@ -1,27 +1,31 @@
 """The order of a test: all own runs, all first passes, and then the runs that confirm claims."""
 
 import json
+from collections import defaultdict
 from collections.abc import Callable, Sequence
 from pathlib import Path
+from time import monotonic
 from typing import Any
 
 from decmesh.acceptance.checks import claim_check, late_failure_check, own_checks, untested_checks
 from decmesh.acceptance.process_run import TimeLimitError, run_in_processes
-from decmesh.acceptance.results import Check, TestResult
+from decmesh.acceptance.results import Check, Part, TestResult
 from decmesh.acceptance.runs import ADVISES_RULES, OwnRun
 from decmesh.acceptance.specification import Specification
 from decmesh.atomic_file import atomic_text
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.failure import writing
 from decmesh.metrics.failsafe import RULES_ADVICE
+from decmesh.metrics.judging.follow_up import longest_test_ticks
 from decmesh.metrics.judging.judgement import Status
-from decmesh.progress import progress
+from decmesh.progress import TickBar, progress
 from decmesh.scenario.writing import scenario_text
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.finding_folder import FindingFolder
 from decmesh.tolerance.searches.results import ClaimResult, StressResult
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.views.claim_text import claims_meaning
+from decmesh.work_count import WorkCount
 from protocol.process.stop_signals import StoppedError
 
 JSON = "test.json"
@@ -44,49 +48,62 @@ class Suite:
         self._checks: dict[tuple[Specification, str], Check] = {}
         self._failed: set[Specification] = set()
         self._notes = list(self._findings.notes())
+        self._charged_s = monotonic()
+        self.times_s: defaultdict[Part, float] = defaultdict(float)
+        """The wall-clock times. They are kept out of the result, which is deterministic."""
         self.interruption: BaseException | None = None
         """The stop request that the caller raises after it has written the result."""
 
     def run(self, deadline: float | None) -> TestResult:
         """Run all checks, or those that start before a `deadline` of `time.monotonic`."""
         self._sweep.deadline = deadline
+        ticks = sum(map(_own_ticks, self._specs))
+        ticks += sum(spec.search.budget_ticks for spec in self._specs if spec.search)
         try:
-            complete = self._run_scenarios() and self._test_claims()
+            with progress(folder_name(self._specs), ticks) as work:
+                complete = self._run_scenarios(work) and self._test_claims(work)
         except (StoppedError, KeyboardInterrupt) as stop:
             complete, self.interruption = False, stop
         why = "the test was stopped" if self.interruption else "the time limit was reached"
         checks = [check for spec in self._specs for check in self._conclude(spec, why)]
         return TestResult(checks, complete, self._sweep.folder, self._notes)
 
-    def _run_scenarios(self) -> bool:
+    def _run_scenarios(self, work: WorkCount) -> bool:
         runs = [OwnRun(spec.scenario, spec.allow, i) for i, spec in enumerate(self._specs)]
         with_programs = [run for run in runs if self._specs[run.number].has_programs]
         in_process = [run for run in runs if not self._specs[run.number].has_programs]
-        return self._run_in_workers(in_process) and self._run_in_processes(with_programs)
+        return self._run_in_workers(in_process, work) and self._run_in_processes(
+            with_programs, work
+        )
 
-    def _run_in_processes(self, runs: Sequence[OwnRun]) -> bool:
+    def _run_in_processes(self, runs: Sequence[OwnRun], work: WorkCount) -> bool:
         """Run on this machine, which has the programs. Each run uses all cores."""
         for run in runs:
+            spec, bar = self._specs[run.number], TickBar(work)
             try:
-                result = run_in_processes(run, self._sweep.folder, self._sweep.deadline)
+                result = run_in_processes(run, self._sweep.folder, self._sweep.deadline, bar)
             except TimeLimitError:
                 return False
-            self._add_own_run(self._specs[run.number], result)
+            bar(_own_ticks(spec))
+            self._add_own_run(spec, result)
         return True
 
-    def _run_in_workers(self, runs: Sequence[OwnRun]) -> bool:
-        with progress("scenarios", len(runs)) as advance:
+    def _run_in_workers(self, runs: Sequence[OwnRun], work: WorkCount) -> bool:
+        def start(run: OwnRun) -> OwnRun:
+            return run._replace(meter=work.start_run(_own_ticks(self._specs[run.number])))
 
-            def finish(run: OwnRun, result: JudgedRun) -> None:
-                self._add_own_run(self._specs[run.number], result)
-                advance(1)
+        def finish(run: OwnRun, result: JudgedRun) -> None:
+            spec = self._specs[run.number]
+            work.end_run(run.meter, _own_ticks(spec))
+            self._add_own_run(spec, result)
 
-            self._sweep.run(runs, finish)
+        self._sweep.run(map(start, runs), finish)
         if not (self._sweep.complete or self._sweep.timed_out):
             raise StoppedError
         return self._sweep.complete
 
     def _add_own_run(self, spec: Specification, result: JudgedRun) -> None:
+        self._charge_time((spec.name, "run"))
         file, reasons = spec.name, result.counted(result.test_gate(spec.allow))
         if reasons and spec.is_edited:
             text = scenario_text(spec.tables, spec.file, self._findings.path)
@@ -99,35 +116,43 @@ class Suite:
             self._failed.add(spec)
             self._conclude(spec, "the scenario's own run fails")
 
-    def _test_claims(self) -> bool:
+    def _test_claims(self, work: WorkCount) -> bool:
         """Test the claims of all scenarios, and return whether that has finished."""
+        work.expect(-sum(spec.search.budget_ticks for spec in self._failed if spec.search))
         searches = [(s, s.search) for s in self._specs if s.search and s not in self._failed]
         complete = True
-        with progress("claims", sum(search.shares.total for _, search in searches)) as advance:
-            started = [
-                (spec, search, self._start(spec, search, lambda: advance(1)))
-                for spec, search in searches
-                if not self.interruption
-            ]
-            for spec, search, finish in started:  # After a stop, this only collects results.
-                result = finish()
-                self.interruption = self.interruption or search.interruption
-                complete &= result.complete
-                if result.runs:
-                    self._add_claims(spec, result)
-                advance(search.shares.total - result.runs)
+        started = [
+            (spec, search, self._start(spec, search, work))
+            for spec, search in searches
+            if not self.interruption
+        ]
+        for spec, search, finish in started:  # After a stop, this only collects results.
+            result = finish()
+            self._charge_time((spec.name, "claims"))
+            self.interruption = self.interruption or search.interruption
+            complete &= result.complete
+            if result.runs:
+                self._add_claims(spec, result)
+            work.expect(result.runs * search.subject.ticks - search.budget_ticks)
         return complete
 
     def _start(
-        self, spec: Specification, search: StressTest, on_run: Callable[[], object]
+        self, spec: Specification, search: StressTest, work: WorkCount
     ) -> Callable[[], StressResult]:
         def on_claim(claim: ClaimResult) -> None:
             if claim.status != "unconfirmed":  # Only the whole result has the cause.
                 self._add(spec, claim_check(spec, claim))
 
-        finish = search.start(self._sweep, self._findings_of(spec), on_run, on_claim=on_claim)
+        folder = self._findings_of(spec)
+        finish = search.start(self._sweep, folder, lambda: None, on_claim=on_claim, work=work)
+        self._charge_time((spec.name, "claims"))
         self.interruption = search.interruption
         return finish
+
+    def _charge_time(self, part: Part) -> None:
+        """Add the time since the last call to a part of the test."""
+        before_s, self._charged_s = self._charged_s, monotonic()
+        self.times_s[part] += self._charged_s - before_s
 
     def _add_claims(self, spec: Specification, result: StressResult) -> None:
         for claim in result.claims:
@@ -154,6 +179,11 @@ class Suite:
             self._checks[spec, check.name] = check
             self._on_check(check)
         return self._checks[spec, check.name]
+
+
+def _own_ticks(spec: Specification) -> int:
+    """Return the most work of a scenario's own run. An in-process follow-up repeats that run."""
+    return longest_test_ticks(spec.scenario) + (0 if spec.has_programs else spec.scenario.run.ticks)
 
 
 def folder_name(specs: Sequence[Specification]) -> str:

@@ -2,7 +2,7 @@
 
 # ruff: noqa: PT028 - `test` is not a pytest function
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -31,7 +31,7 @@ from protocol.process.streams import one_line
 from protocol.robot.scenario import ScenarioError
 
 if TYPE_CHECKING:
-    from decmesh.acceptance.results import Check, TestResult
+    from decmesh.acceptance.results import Check, Part, TestResult
     from decmesh.acceptance.specification import Specification
 
 EXIT_CODES = {"pass": ExitCode.OK, "fail": ExitCode.VIOLATED, "inconclusive": ExitCode.INCONCLUSIVE}
@@ -78,7 +78,7 @@ def test(
         result = suite.run(deadline)
     if not result.complete:
         log(f"to resume, repeat the command with --out {quote_path(result.folder)}")
-    _write_and_print(result, junit, as_json=as_json)
+    _write_and_print(result, junit, suite.times_s, as_json=as_json)
     raise suite.interruption or typer.Exit(EXIT_CODES[result.status])
 
 
@@ -143,7 +143,9 @@ def _print_check(console: PlainConsole, check: "Check") -> None:
         console.print_line(f"      {one_line(line)}")
 
 
-def _write_and_print(result: "TestResult", junit: Path | None, *, as_json: bool) -> None:
+def _write_and_print(
+    result: "TestResult", junit: Path | None, times_s: "Mapping[Part, float]", *, as_json: bool
+) -> None:
     from decmesh.acceptance.results import junit_cases, total_line
     from decmesh.acceptance.suite import write_result
 
@@ -151,7 +153,7 @@ def _write_and_print(result: "TestResult", junit: Path | None, *, as_json: bool)
     try:
         files.append(write_result(result))
         if junit is not None:
-            write_junit(list(junit_cases(result)), junit, name="decmesh test")
+            write_junit(list(junit_cases(result, times_s)), junit, name="decmesh test")
             files.append(junit)
     finally:  # A result that cannot be written is still printed.
         if as_json:

@@ -28,6 +28,7 @@ from decmesh.recording.support_motion import SupportState, support_motion
 from decmesh.recording.time_range import ALL_TICKS, EXCERPT
 from decmesh.recording.vote_columns import VoteDetails
 from decmesh.tabular.columns import ColumnBuffer, Floats, Integers, blocks
+from decmesh.work_count import count_ticks
 from module_agent.assembly import SANDBOXED, CustomParts, build_board
 from module_agent.firmware.firmware import Firmware
 from plant_server.body.foot_state import FootState
@@ -440,6 +441,7 @@ class Simulation:
         plant, columns = self.plant, self._columns
         with gc_disabled():
             while plant.tick < stop_tick and not plant.over:
+                first_tick = plant.tick
                 if columns is None:
                     self._records.append(self._twin.tick())
                     for board, frame in self._chips.loads(final=plant.over) if self._chips else ():
@@ -448,6 +450,7 @@ class Simulation:
                     columns.add_block(block)
                 else:
                     columns.add_record(self._twin.tick())
+                count_ticks(plant.tick - first_tick)
 
     def trajectory(self, end: Outcome) -> Trajectory:
         """Return the run so far, given the plant's outcome. It is valid until the run continues."""

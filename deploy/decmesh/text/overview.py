@@ -5,7 +5,6 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from rich.console import Console
 from rich.containers import Lines
 from rich.table import Table
 from rich.text import Text
@@ -37,7 +36,7 @@ class _Advice(Text):
     OPTIONS = re.compile(r"--set (?:'[^']*'|\S)+(?: --set (?:'[^']*'|\S)+)*")
     NO_BREAK = "\ue000"
 
-    def wrap(self, console: Console, width: int, **options: Any) -> Lines:
+    def wrap(self, console: Any, width: int, **options: Any) -> Lines:
         def joined(match: re.Match[str]) -> str:
             return match[0].replace(" ", self.NO_BREAK) if len(match[0]) <= width else match[0]
 

@@ -14,6 +14,7 @@ from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.results import Failure
 from decmesh.tolerance.trials.runner import PlanRunner
 from decmesh.tolerance.trials.trial import Trial, TrialResult
+from decmesh.work_count import WorkCount
 from protocol.process.stop_signals import StoppedError
 
 
@@ -28,10 +29,12 @@ class Execution:
         allowed: Iterable[str],
         on_run: Callable[[], object],
         on_failure: Callable[[Failure], object],
+        *,
+        work: WorkCount | None = None,
     ) -> None:
         self._sweep, self._tick_s = sweep, subject.tick_s
         self._on_run, self._on_failure = on_run, on_failure
-        self.runner = PlanRunner(subject, sweep, allowed, self._count_run)
+        self.runner = PlanRunner(subject, sweep, allowed, self._count_run, work)
         self.folder = folder
         self.findings = Findings(subject, self.folder, self._with_late_effects)
         self.runs = 0

@@ -46,9 +46,14 @@ def run_with_progress(
     for name in (JSON, PAGE):
         with writing(sweep.folder / name):
             (sweep.folder / name).unlink(missing_ok=True)
-    with progress(folder_name(test), test.shares.total) as advance:
+    with progress(folder_name(test), test.budget_ticks) as work:
         return test.run(
-            sweep, lambda: advance(1), on_failure=on_failure, on_claim=on_claim, deadline=deadline
+            sweep,
+            lambda: None,
+            on_failure=on_failure,
+            on_claim=on_claim,
+            deadline=deadline,
+            work=work,
         )
 
 

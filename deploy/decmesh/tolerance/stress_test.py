@@ -57,6 +57,8 @@ from decmesh.tolerance.searches.untested import (
 )
 from decmesh.tolerance.trials.budget import Budget, drive
 from decmesh.tolerance.trials.trial import Trial, TrialResult
+from decmesh.work_count import WorkCount
+from protocol.process.shell import set_options
 from protocol.robot.failsafe import SECOND
 from protocol.robot.scenario import Scenario, ScenarioError, lockstep_overrides
 
@@ -76,9 +78,9 @@ class StressTest:
         self.subject = Subject(source, options.fault_limit_s, options.claims)
         self.scenario = scenario = self.subject.scenario
         if scenario.realtime is not None:
-            overrides = " --set ".join(lockstep_overrides(scenario.rig.transport))
+            overrides = set_options(lockstep_overrides(scenario.rig.transport))
             raise ScenarioError(
-                f"stress runs in-process and does not support realtime; add --set {overrides}"
+                f"stress runs in-process and does not support realtime; add {overrides}"
             )
         reject_serial_chips(scenario, "stress")
         if scenario.rig.commands:
@@ -111,6 +113,11 @@ class StressTest:
         """The stop request that ended `run`. The caller raises it after writing the result."""
 
     @property
+    def budget_ticks(self) -> int:
+        """The work of the whole budget, without the longer runs that it may need."""
+        return self.shares.total * self.subject.ticks
+
+    @property
     def has_basic_rows(self) -> bool:
         """Whether the selected rows include one that `--strict` judges."""
         return bool(self._targets)
@@ -123,17 +130,21 @@ class StressTest:
         on_failure: Callable[[Failure], object] = lambda _failure: None,
         on_claim: Callable[[ClaimResult], object] = lambda _claim: None,
         deadline: float | None = None,
+        work: WorkCount | None = None,
     ) -> StressResult:
         """Run the test, and write its findings to the folder of the sweep.
 
         `on_failure` receives the first failure of each target, and `on_claim` the result of each
         claim, as soon as they are known. After the `deadline` (see `Sweep`) or an `interruption`,
-        the result is incomplete. Raises `FailedError` if a file cannot be written.
+        the result is incomplete. Raises `FailedError` if a file cannot be written. The total of
+        `work` must include `budget_ticks`.
         """
         if deadline is not None:
             sweep.deadline = deadline
         folder = FindingFolder(sweep.folder, self.subject.file)
-        finish = self.start(sweep, folder, on_run, on_failure=on_failure, on_claim=on_claim)
+        finish = self.start(
+            sweep, folder, on_run, on_failure=on_failure, on_claim=on_claim, work=work
+        )
         return finish()
 
     def start(
@@ -144,12 +155,15 @@ class StressTest:
         *,
         on_failure: Callable[[Failure], object] = lambda _failure: None,
         on_claim: Callable[[ClaimResult], object],
+        work: WorkCount | None = None,
     ) -> Callable[[], StressResult]:
         """Like `run`, but pause after the first pass of claims. Return a function for the rest.
 
         Other tests can use the sweep in between.
         """
-        execution = Execution(self.subject, sweep, folder, self.options.allow, on_run, on_failure)
+        execution = Execution(
+            self.subject, sweep, folder, self.options.allow, on_run, on_failure, work=work
+        )
         result, baseline = self._empty_result(sweep.folder), None
         with execution.until_stopped():
             baseline = execution.runner.run_fault_free()

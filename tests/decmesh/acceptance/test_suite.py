@@ -2,14 +2,17 @@
 
 import json
 import shlex
+from contextlib import closing, contextmanager
 from pathlib import Path
 from xml.etree import ElementTree as ET
 
 import pytest
 
 from decmesh import TestResult, test  # pytest must collect neither.
+from decmesh.acceptance import suite
 from decmesh.scenario.reading import tree_of
 from decmesh.scenario.specification import claims_in
+from decmesh.work_count import WorkCount
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 
@@ -34,11 +37,43 @@ def test_failures_have_commands_that_reproduce_them(tmp_path: Path) -> None:
     checks = json.loads(done.stdout)["checks"]
     assert [each["status"] for each in checks] == ["pass", "pass", "fail", "fail", "inconclusive"]
     assert "agreed == 1" in checks[2]["message"]
-    assert len(ET.parse(tmp_path / "junit.xml").findall("*/failure")) == 3  # noqa: S314
+    assert json.loads(done.stdout)["format"] == 1
+    assert [(each["value"], each["limit"]) for each in checks[:2]] == [(None, None), (1.0, 1.0)]
+    junit = ET.parse(tmp_path / "junit.xml").getroot()  # noqa: S314
+    failures = junit.findall("*/failure")
+    assert len(failures) == 3
+    assert all(each.text.startswith(each.get("message")) for each in failures)
+    times_s = [float(case.get("time")) for case in junit]
+    assert sum(times_s) == pytest.approx(float(junit.get("time")), abs=0.005)
+    assert min(times_s[:4]) > 0.0
     for check in checks[2:4]:
         assert not claims_in(tree_of(str(tmp_path / check["file"])))
         repeated = decmesh(*shlex.split(check["reproduce"])[1:], cwd=tmp_path)
         assert repeated.returncode == ExitCode.VIOLATED
+
+
+def test_the_progress_bar_counts_all_work(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    counts, metered_ticks = [], []
+
+    class Watched(WorkCount):
+        def end_run(self, meter, ticks):
+            metered_ticks.append(meter.ticks)
+            super().end_run(meter, ticks)
+
+    @contextmanager
+    def progress(_label, total):
+        with closing(Watched(total)) as work:
+            work.is_polled = True
+            yield work
+            counts.append((work._finished, work.total))
+
+    monkeypatch.setattr(suite, "progress", progress)
+    (tmp_path / "a.toml").write_text(f'{SHORT}require = ["agreed == 1"]\ntolerate.loss = "90%"')
+    (tmp_path / "b.toml").write_text(f'{PUSHED}tolerate.loss = "1%"')
+    test(tmp_path, out=tmp_path / "out", workers=1)
+    ((finished, total),) = counts
+    assert finished == total
+    assert metered_ticks[0] > 20_000  # The worker has counted the follow-up.
 
 
 def test_a_failure_in_the_last_file_precedes_the_claims_of_the_first(tmp_path: Path) -> None:

@@ -22,6 +22,7 @@ from decmesh.tolerance.trials.rest import (
     without_initial_velocity,
 )
 from decmesh.tolerance.trials.trial import Trial, TrialResult
+from decmesh.work_count import WorkCount
 from protocol.counts import counted
 from protocol.process.stop_signals import StoppedError
 from protocol.robot.scenario import Scenario
@@ -42,8 +43,13 @@ class PlanRunner:
         sweep: Sweep[Trial, JudgedRun],
         allowed: Iterable[str],
         on_run: Callable[[], object],
+        work: WorkCount | None = None,
     ) -> None:
-        """`on_run` is called for each finished run of the budget, which excludes longer runs."""
+        """`on_run` is called for each finished run of the budget, which excludes longer runs.
+
+        `work` counts all runs in ticks. It must expect those of the budget, and is sent the others.
+        """
+        self._work = work or WorkCount(0)
         self._subject, self._sweep, self._on_run = subject, sweep, on_run
         self._allowed = frozenset(allowed)
         self._fault_free: dict[Length, TrialResult] = {}
@@ -58,7 +64,7 @@ class PlanRunner:
     def run_fault_free(self) -> TrialResult:
         """Return the outcome of the scenario itself, which later runs are compared with."""
         plans = [Plan(), Plan(length="extended")]
-        baseline, extended = self._run(plans, lambda *_: self._on_run())
+        baseline, extended = self._run(plans, lambda *_: self._on_run(), is_budgeted=True)
         self._add_fault_free("own", baseline)
         self._add_fault_free("extended", extended)
         self._subject.extends = extended.complete
@@ -104,7 +110,7 @@ class PlanRunner:
             self._on_run()
             report(plan, outcome)
 
-        outcomes = dict(zip(plans, self._run(plans, finish), strict=True))
+        outcomes = dict(zip(plans, self._run(plans, finish, is_budgeted=True), strict=True))
         waiting = [plan for plan, outcome in outcomes.items() if outcome.lacks_follow_up]
         if waiting and self._subject.extends and self._without_faults("follow-up").complete:
             outcomes.update(zip(waiting, self._run(waiting, report), strict=True))
@@ -144,6 +150,7 @@ class PlanRunner:
         trials = (
             Trial(without_initial_velocity(subject.scenario_of(plan)), plan) for plan in outcomes
         )
+        self._work.expect(sum(map(self._ticks, outcomes)))
         return self._outcomes(trials, _ignore)
 
     def with_late_effects(self, plan: Plan, outcome: TrialResult) -> TrialResult:
@@ -212,9 +219,16 @@ class PlanRunner:
             f" {effect}"
         )
 
-    def _run(self, plans: list[Plan], on_outcome: OnOutcome = _ignore) -> list[TrialResult]:
+    def _run(
+        self, plans: list[Plan], on_outcome: OnOutcome = _ignore, *, is_budgeted: bool = False
+    ) -> list[TrialResult]:
+        expected_ticks = len(plans) * self._subject.ticks if is_budgeted else 0
+        self._work.expect(sum(map(self._ticks, plans)) - expected_ticks)
         outcomes = self._outcomes(map(self._trial, plans), on_outcome)
         return [outcomes[plan] for plan in plans]
+
+    def _ticks(self, plan: Plan) -> int:
+        return self._subject.ticks_of(plan.length)
 
     def _trial(self, plan: Plan) -> Trial:
         subject, policy = self._subject, Policy(allow=self._allowed)
@@ -271,11 +285,15 @@ class PlanRunner:
     def _outcomes(self, trials: Iterable[Trial], on_outcome: OnOutcome) -> dict[Plan, TrialResult]:
         outcomes = {}
 
+        def start(trial: Trial) -> Trial:
+            return trial._replace(meter=self._work.start_run(self._ticks(trial.plan)))
+
         def finish(trial: Trial, run: JudgedRun) -> None:
+            self._work.end_run(trial.meter, self._ticks(trial.plan))
             outcomes[trial.plan] = trial.outcome(run)
             on_outcome(trial.plan, outcomes[trial.plan])
 
-        self._sweep.run(trials, finish)
+        self._sweep.run(map(start, trials), finish)
         if not self._sweep.complete:
             raise StoppedError
         return outcomes

@@ -21,6 +21,8 @@ from decmesh.scenario.requirements import parse_requirement
 from decmesh.sweep.runner import journal_key
 from decmesh.tabular.columns import Floats
 from decmesh.tolerance.plans.faults import Plan
+from decmesh.work_count import TickMeter, metered
+from plant_server.body.step_memo import memoised_steps
 from protocol.robot.scenario import Scenario
 from protocol.robot.sole import plausible_sole
 
@@ -98,6 +100,7 @@ class Trial(NamedTuple):
     reference: Reference = Reference()
     longer_digests: tuple[str, ...] = ()
     """Those of the longer fault-free scenarios. With the plan, they identify the longer runs."""
+    meter: TickMeter | None = None
 
     def key(self) -> str:
         """Return the journal key. It omits the policy, which only selects among the durations."""
@@ -108,7 +111,8 @@ class Trial(NamedTuple):
     def evaluate(self) -> JudgedRun:
         """Run the plan in-process, for as long as its outcome needs."""
         measure = partial(_numbers, self.plan)
-        return evaluate(self.scenario, self.policy, self.reference, measure=measure)
+        with memoised_steps(), metered(self.meter):
+            return evaluate(self.scenario, self.policy, self.reference, measure=measure)
 
     def accepts(self, stored: JudgedRun) -> bool:
         """Return whether a result has all the longer runs that this policy needs."""

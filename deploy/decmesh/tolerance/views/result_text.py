@@ -4,7 +4,6 @@ from collections import Counter
 from collections.abc import Iterator
 from math import ceil, floor
 from pathlib import Path
-from shlex import quote
 
 from decmesh.tolerance.plans.faults import row_label
 from decmesh.tolerance.searches.loss import CONFIDENCE, FAILURE_PROBABILITY, RATES, LossPoint
@@ -18,6 +17,7 @@ from decmesh.tolerance.searches.results import (
 )
 from decmesh.tolerance.trials.trial import REQUIREMENT
 from protocol.counts import counted
+from protocol.process.shell import quote_path
 
 LOSS_HEADER = ("loss", "runs", "failed", "95 % interval")
 ONE_WAY = "A one-way cut names the sender first."
@@ -257,5 +257,4 @@ def first_finding(result: StressResult) -> Path | None:
 
 def run_command(file: Path) -> str:
     """Return the shell command that shows a finding."""
-    name = str(file)
-    return f"decmesh run {quote(f'./{name}' if name.startswith('-') else name)}"
+    return f"decmesh run {quote_path(file)}"
