@@ -67,6 +67,15 @@ class PlainConsole(Console):
     def file(self, new_file: IO[str]) -> None:
         self._file = new_file
 
+    @contextmanager
+    def pinned(self) -> Iterator[None]:
+        """Keep the current stream, even while the output of custom code is being discarded."""
+        before, self._file = self._file, self._file or (sys.stderr if self.stderr else sys.stdout)
+        try:
+            yield
+        finally:
+            self._file = before
+
     def print(self, *objects: Any, **options: Any) -> None:
         """Print like `rich`. With `soft_wrap`, a terminal wraps a string between words."""
         match objects:
@@ -154,6 +163,7 @@ def _displayed(*columns: ProgressColumn, threaded: bool = True) -> Iterator[Prog
                 above = _AboveDisplay(stream)
                 stack.callback(above.finish)
                 stack.enter_context(redirect(cast("TextIO", above)))
+        stack.enter_context(err.pinned())
         with _Display(
             *columns,
             console=err,

@@ -20,11 +20,11 @@ SAMPLE_S = 0.5
 
 
 class TickMeter:
-    """The ticks that one run has simulated. It can be pickled; without a file, it counts alone."""
+    """The ticks that one run has simulated. With a file, it can be sent to a worker."""
 
     def __init__(self, path: str | None = None, row: int = 0) -> None:
         self._path, self.row = path, row
-        memory: Any = bytearray(METERS_MAX * COUNTER_BYTES)
+        memory = mmap.mmap(-1, METERS_MAX * COUNTER_BYTES)
         if path is not None:
             with suppress(OSError, ValueError), open(path, "r+b") as file:  # noqa: PTH123
                 memory = mmap.mmap(file.fileno(), METERS_MAX * COUNTER_BYTES)
@@ -101,6 +101,12 @@ class WorkCount:
             return None
         meter = TickMeter(path, row)
         meter.ticks, self._running[meter] = 0, ticks
+        return meter
+
+    def start_local_run(self, ticks: int) -> TickMeter:
+        """Like `start_run`, for this process and its forks. It has no file to leave behind."""
+        meter = TickMeter()
+        self._running[meter] = ticks
         return meter
 
     def end_run(self, meter: TickMeter | None, ticks: int) -> None:

@@ -51,6 +51,22 @@ def test_the_python_api_runs_in_a_terminal(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+def test_a_bar_moves_during_a_run_whose_output_is_discarded(tmp_path: Path) -> None:
+    body = """
+import contextlib, io
+from decmesh.work_count import count_ticks, metered
+with progress("work", 100) as work, metered(work.start_local_run(100)):
+    with contextlib.redirect_stderr(io.StringIO()):
+        count_ticks(42)
+        signal.pause()
+"""
+    with script(body, tmp_path) as screen:
+        screen.wait_for("42%")
+        screen.press_ctrl_c()
+        screen.finish()
+
+
+@pytest.mark.slow
 def test_redirected_output_stays_in_its_file(tmp_path: Path) -> None:
     body = """
 sys.stdout = open("output", "w")
