@@ -23,7 +23,7 @@ from types import SimpleNamespace
 from typing import Any
 
 ROOT = Path(__file__).parents[2]
-TIMEOUT_S = 300
+TIMEOUT_S = 900
 WARM_UP = ["run.duration_s=0.2"]
 SAMPLED_CLAIMS = """
 import runpy

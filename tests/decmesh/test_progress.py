@@ -53,17 +53,18 @@ def test_the_python_api_runs_in_a_terminal(tmp_path: Path) -> None:
 @pytest.mark.slow
 def test_a_bar_moves_during_a_run_whose_output_is_discarded(tmp_path: Path) -> None:
     body = """
-import contextlib, io
+import contextlib, io, time
 from decmesh.work_count import count_ticks, metered
 with progress("work", 100) as work, metered(work.start_local_run(100)):
-    with contextlib.redirect_stderr(io.StringIO()):
+    with contextlib.redirect_stderr(io.StringIO()), contextlib.suppress(KeyboardInterrupt):
         count_ticks(42)
-        signal.pause()
+        while True:
+            time.sleep(0.01)
 """
     with script(body, tmp_path) as screen:
         screen.wait_for("42%")
         screen.press_ctrl_c()
-        screen.finish()
+        assert screen.finish() == 0
 
 
 @pytest.mark.slow
