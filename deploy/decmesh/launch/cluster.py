@@ -7,6 +7,7 @@ A run may fail only because its worker lacks a file or a package. The first run 
 exception is therefore repeated on this machine, and counts only if it fails here too.
 """
 
+import logging
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
@@ -72,7 +73,12 @@ class ClusterPool(Generic[Work, Result]):
 
     def __exit__(self, *_error: object) -> None:
         self._end_tasks()
-        self._client.close()  # This cancels the tasks that have not started.
+        logger = logging.getLogger("distributed.client")
+        was_disabled, logger.disabled = logger.disabled, True  # It prints a failed reconnection.
+        try:
+            self._client.close()  # This cancels the tasks that have not started.
+        finally:
+            logger.disabled = was_disabled
 
     def run_tasks(
         self,

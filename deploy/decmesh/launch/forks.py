@@ -14,6 +14,7 @@ import os
 import signal
 import stat
 import struct
+import time
 from collections import deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -25,6 +26,8 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any, TypeVar
 
+from decmesh.launch import call_watch
+from decmesh.launch.call_watch import CallWatch, WorkerEnd
 from decmesh.launch.exit_with_parent import request_kill
 from decmesh.launch.machine_errors import MachineError, kill_error, machine_checked
 from decmesh.launch.workers import (
@@ -33,6 +36,7 @@ from decmesh.launch.workers import (
     exit_with_parent,
     interrupts_blocked,
     kill_process,
+    print_note,
     result_or_error,
 )
 
@@ -41,8 +45,6 @@ _NUMBER = struct.Struct("<I")
 BATCH_ITEMS, BATCHES_AHEAD_MAX = 1, 16
 MARSHAL_VERSION = 2
 """Later versions look for repeated objects, which is slow for many small ones."""
-POLL_S_MAX = 2e6
-"""The system call takes milliseconds in 31 bits."""
 TASKS_MAX = 4096
 """Slightly fewer than the task numbers that fit into a pipe's buffer."""
 
@@ -70,33 +72,54 @@ def map_in_forks(work: Callable[[int], Result], task_count: int, processes: int)
     return [results[task] if task in results else work(task) for task in range(task_count)]
 
 
-def call_isolated(work: Callable[[], Result], timeout_s: float) -> Result | None:
+def call_isolated(
+    work: Callable[[], Result], timeout_s: float, *, watch_calls: bool = False
+) -> Result | None:
     """Call a function in a fork and discard its output; None if it fails, exits or times out.
 
     It is never repeated. A process that cannot fork calls it directly, without a timeout.
+    With `watch_calls`, a hung call of custom code times out too, and its line is printed.
     Raises `MachineError`.
     """
     if current_process().daemon or not can_fork():
         with machine_checked():
             return _silently(work)
-    connection, process = _start(partial(_run_isolated, work))
+    watch = CallWatch(set())
+    with watch.worker_end.stacks:
+        watched = watch.worker_end if watch_calls else None
+        connection, process = _start(partial(_run_isolated, work, watched))
     result: Result | MachineError | None = None
     try:
-        if connection.poll(min(timeout_s, POLL_S_MAX)):
+        if _has_reply(connection, timeout_s, partial(watch.hang, process.pid)):
             result = connection.recv()
     except EOFError:
         process.join(EXIT_TIMEOUT_S)
         result = kill_error("the process of a run", process.exitcode)
     finally:
         kill_process(process, with_descendants=result is None)
+        watch.close()
         connection.close()
     if isinstance(result, MachineError):
         raise result
     return result
 
 
-def _run_isolated(work: Callable[[], Result]) -> Result | MachineError:
+def _has_reply(
+    connection: "Connection[Any, Any]", timeout_s: float, hang: Callable[[], str | None]
+) -> bool:
+    until_s = time.monotonic() + timeout_s
+    while not connection.poll(min(call_watch.POLL_S, timeout_s)):
+        if line := hang():
+            print_note(line)
+        if line or time.monotonic() >= until_s:
+            return False
+    return True
+
+
+def _run_isolated(work: Callable[[], Result], watched: WorkerEnd | None) -> Result | MachineError:
     exit_with_parent()
+    if watched is not None:
+        watched.install()
     if signal.getsignal(signal.SIGINT) != signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.SIG_DFL)
     # Ctrl-C must also reach the programs that custom code starts, which inherit the mask.

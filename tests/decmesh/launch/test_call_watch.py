@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from decmesh.launch import call_watch
+from decmesh.launch import call_watch, forks
 from decmesh.launch.workers import LocalPool, never
 from module_agent.custom.calls import CallCounter
 from tests.decmesh.launch.tasks import call_custom, custom_file
@@ -73,6 +73,16 @@ def test_a_crash_is_reported_with_its_source_line(tmp_path, monkeypatch):
     (result,), _ = outcomes([(custom_file(tmp_path, "ctypes.string_at(0)"), False)])
     assert "code -11" in result
     assert "mine.py:6" in result
+
+
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_an_isolated_call_can_be_watched(tmp_path, monkeypatch):
+    notes, file = [], custom_file(tmp_path, "time.sleep(1e6)")
+    monkeypatch.setattr(forks, "can_fork", lambda: True)
+    monkeypatch.setattr(forks, "print_note", notes.append)
+    assert forks.call_isolated(lambda: call_custom((file, False)), 1e9, watch_calls=True) is None
+    (note,) = notes
+    assert "mine.py:6" in note
 
 
 def test_an_overdue_pool_drops_a_hung_constructor(tmp_path):

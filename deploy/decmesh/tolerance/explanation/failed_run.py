@@ -141,7 +141,7 @@ class FailedRun:
         simulated_s = scenario.run.ticks * scenario.run.tick_s + TWO_LEGS_S
         timeout_s = TIMEOUT_S_MIN + SLOWDOWN_MAX * simulated_s
         lost = Outcome(Status.INCONCLUSIVE, message="custom code hung or exited", decided=False)
-        return call_isolated(partial(self._judged, scenario), timeout_s) or lost
+        return call_isolated(partial(self._judged, scenario), timeout_s, watch_calls=True) or lost
 
     def _judged(self, scenario: Scenario) -> Outcome:
         follow_up = FollowUpPolicy.TEST if self.file else FollowUpPolicy.GATE
