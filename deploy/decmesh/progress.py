@@ -271,6 +271,8 @@ def _notebook_bar(label: str, total: float) -> Iterator[WorkCount]:
     """Show a progress bar below the notebook cell, and remove it on exit."""
     from IPython.display import HTML, display  # noqa: PLC0415 - IPython is available only in notebooks
 
+    steps = 0
+
     def render() -> Any:
         return HTML(f'{escape(label)} <progress max="{work.total}" value="{work.done}"></progress>')
 
@@ -280,7 +282,7 @@ def _notebook_bar(label: str, total: float) -> Iterator[WorkCount]:
             steps = int(work.done * NOTEBOOK_STEPS / work.total)
             handle.update(render())
 
-    work, steps = WorkCount(total, redraw), 0
+    work = WorkCount(total, redraw)
     handle = display(render(), display_id=True)
     try:
         yield work

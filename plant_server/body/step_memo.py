@@ -23,7 +23,7 @@ from functools import lru_cache
 from typing import Any, NamedTuple
 
 MEMORY_BYTES = 64 << 20
-"""The limit per process. With three joints on a free foot, it holds about 35,000 ticks."""
+"""The limit per process. With three joints on a free foot, it holds about 30,000 ticks."""
 SLOT_HEADER_BYTES = 8
 
 _is_enabled = ContextVar("memoised_steps", default=False)
