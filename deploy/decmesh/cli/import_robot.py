@@ -20,7 +20,7 @@ from decmesh.cli.options.quantities import parse_time
 from decmesh.cli.terminal import JsonOption, out, print_json, print_table
 from decmesh.extras import missing_extra
 from decmesh.failure import FailedError, writing
-from decmesh.scenario.specification import COMMENTED_CLAIMS
+from decmesh.scenario.specification import commented_claims
 from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
@@ -118,7 +118,7 @@ def _verify_and_write(
     verdicts = verdicts._replace(changes=result.changes)
     if overlay is not None:
         _write_overlay(model, result, overlay)
-    tuning.write_new(file, text + COMMENTED_CLAIMS)
+    tuning.write_new(file, text + commented_claims(has_links=len(result.robot.joints) > 1))
     if as_json:
         facts = {"scenario": file, "overlay": overlay, **_json_fields(result), **verdicts.facts()}
         print_json(facts | {"warnings": [*result.warnings, *verdicts.warnings]})

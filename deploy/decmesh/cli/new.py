@@ -11,9 +11,17 @@ from decmesh.cli.options.parts_option import PartsName, PartsOption
 from decmesh.cli.options.pose_option import KneeBendOption
 from decmesh.cli.terminal import JsonOption, print_json
 from decmesh.failure import FailedError
-from decmesh.scenario.specification import COMMENTED_CLAIMS
+from decmesh.scenario.specification import commented_claims
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.biped import PITCH_JOINTS
+
+MASS_KG, STATURE_M = 80.0, 1.80
+"""The default body."""
+NO_CLAIM = """
+# No claim is suggested: with two legs and typical parts, even 5 % loss can cause chatter.
+# State the faults that this robot must tolerate in this table, then run decmesh test on this file.
+# [tolerate]
+"""
 
 MASS_KG_MAX, STATURE_M_MAX = 1000.0, 10.0
 
@@ -21,10 +29,10 @@ MASS_KG_MAX, STATURE_M_MAX = 1000.0, 10.0
 def new(
     mass_kg: Annotated[
         float, typer.Option("--mass", min=1.0, max=MASS_KG_MAX, help="Body mass in kg.")
-    ] = 80.0,
+    ] = MASS_KG,
     stature_m: Annotated[
         float, typer.Option("--height", min=0.1, max=STATURE_M_MAX, help="Body height in m.")
-    ] = 1.80,
+    ] = STATURE_M,
     joints: Annotated[
         str,
         typer.Option(
@@ -115,6 +123,7 @@ def _create(
             source=source,
             parts=parts,
             knee_bend_deg=knee_bend_deg,
+            two_legs=others is not None,
         )
     except bodies.BodyError as error:
         raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
@@ -128,7 +137,9 @@ def _create(
         verdicts = tuning.tuned_verdicts(result)
     else:
         text, verdicts = verify_and_stabilise(text, leaning, file)
-    tuning.write_new(file, text + COMMENTED_CLAIMS)
+    is_default = (mass_kg, stature_m, knee_bend_deg) == (MASS_KG, STATURE_M, None) and not tune
+    claims = commented_claims(has_links=len(joints) > 1, is_tested=is_default)
+    tuning.write_new(file, text + (NO_CLAIM if others and parts == "typical" else claims))
     if as_json:
         facts = {"scenario": file, "table": source, "links": [link._asdict() for link in links]}
         tuning_json = None if result is None else tuning.tuning_facts(result)

@@ -10,20 +10,31 @@ from typing import Any
 ALLOW, TOLERATE = "allow", "tolerate"
 TOP_LEVEL_KEYS = ALLOW, "require", "extends", "description", "event"
 ENTRIES_MAX, LENGTH_MAX = 100, 60
-COMMENTED_CLAIMS = """
+LINK_CLAIM = 'loss = "5%"    # random loss on every link'
+BODY_CLAIM = 'push = "10N"   # a push of 0.1 s, at any time'
+"""The default bodies of `new` pass these. No cut is suggested, because one of 5 ms during their
+first election can make them exceed their sole."""
+NAMED_KINDS = "loss", "push", "cut", "unplug", "sensor"
+"""The kinds of claims that a generated file names."""
+
+
+def commented_claims(*, has_links: bool, is_tested: bool = False) -> str:
+    """Return the end of a generated scenario file, which suggests a claim."""
+    status = "holds for the generated robot" if is_tested else "is untested for this robot"
+    others = "cut, unplug, sensor and push" if has_links else "unplug and sensor"
+    return f"""
 # The faults that this robot must tolerate. Uncomment the table, then run decmesh test on this file.
-# [tolerate]
-# loss = "20%"    # random loss on every link
-# cut = "100ms"   # a cut of any one link, at any time
+# The suggested claim {status}. Other kinds include {others}.
+# [{TOLERATE}]
+# {LINK_CLAIM if has_links else BODY_CLAIM}
 """
-"""The end of a generated scenario file."""
 
 
 def misplaced_key(key: str, value: object) -> str | None:
     """Return the fix for a line at the end of a file, which TOML assigns to the last table."""
     if key in TOP_LEVEL_KEYS:
         return f"{key} is a top-level key; move it above the first table"
-    if isinstance(value, str) and f"\n# {key} = " in COMMENTED_CLAIMS:
+    if isinstance(value, str) and key in NAMED_KINDS:
         return f"a claim needs the line [{TOLERATE}] above it"
     return None
 

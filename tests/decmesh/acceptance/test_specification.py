@@ -10,7 +10,7 @@ import decmesh
 from decmesh.acceptance.specification import parse_specification
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import tree_of
-from decmesh.scenario.specification import COMMENTED_CLAIMS, claims_in, specification_notes
+from decmesh.scenario.specification import claims_in, commented_claims, specification_notes
 from decmesh.tolerance.plans.claims import KINDS
 from decmesh.tolerance.searches.results import ClaimResult
 from decmesh.tolerance.views.claim_text import claim_result
@@ -38,11 +38,14 @@ def test_claims_are_inherited_unless_dropped(
     assert any(specification_notes(tables)) == bool(claims)
 
 
-def test_the_commented_table_is_valid_when_uncommented() -> None:
-    assert not tomllib.loads(COMMENTED_CLAIMS)
-    lines = (line.removeprefix("# ") for line in COMMENTED_CLAIMS.splitlines()[2:])
+@pytest.mark.parametrize(("has_links", "claim"), [(True, ("loss", 0.05)), (False, ("push", 10.0))])
+def test_the_commented_table_is_valid_when_uncommented(has_links, claim) -> None:
+    text = commented_claims(has_links=has_links)
+    assert not tomllib.loads(text)
+    assert "untested" in text
+    lines = (line.removeprefix("# ") for line in text.splitlines()[3:])
     claims, _ = parse_specification("body", tomllib.loads("\n".join(lines)))
-    assert [claim[:2] for claim in claims] == [("loss", 0.2), ("cut", 0.1)]
+    assert [each[:2] for each in claims] == [claim]
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ Otherwise, as for a small body with a knee, `decmesh.bodies.servos` searches for
 """
 
 import tomllib
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 from math import sqrt
 from pathlib import Path
@@ -22,6 +22,8 @@ from protocol.robot.scenario import Scenario
 
 REFERENCE_STATURE_M = 1.8
 """The default K_d/K_p suits a body of this height."""
+TYPICAL_LEGS_DAMPING_S = {**DAMPING_S, "ankle": 0.3, "hip": 0.3}
+"""On two legs with typical parts, the default damping can leave a limit cycle of about 2 Hz."""
 
 
 def scaled_scenario(
@@ -32,6 +34,7 @@ def scaled_scenario(
     source: Source,
     parts: Parts = "ideal",
     knee_bend_deg: float | None = None,
+    two_legs: bool = False,
 ) -> "partial[str]":
     """Return `bodies.scenario` bound to this body, its parts, and the best gains and delay."""
 
@@ -53,7 +56,8 @@ def scaled_scenario(
     def build(servos: Servos) -> Scenario:
         return resolved(WrittenScenario(Path("body"), tomllib.loads(text(servos)()), []))
 
-    choice = rated(build, _scaled_servos(segments, stature_m))
+    damping_s = TYPICAL_LEGS_DAMPING_S if two_legs and parts == "typical" else DAMPING_S
+    choice = rated(build, _scaled_servos(segments, stature_m, damping_s))
     if not choice.accepted:
         one_tick_per_hop = [delay_ms for delay_ms in DELAYS_MS if delay_ms >= len(segments) - 1]
         choice = choose_servos(build, len(segments), one_tick_per_hop)
@@ -61,9 +65,11 @@ def scaled_scenario(
     return partial(text(choice.servos), parts=tables)
 
 
-def _scaled_servos(segments: Sequence[BodySegment], stature_m: float) -> Servos:
+def _scaled_servos(
+    segments: Sequence[BodySegment], stature_m: float, by_joint: Mapping[str, float]
+) -> Servos:
     scale, default_s = sqrt(stature_m / REFERENCE_STATURE_M), ServoTable().kd_s
-    damping_s = (_rounded(scale * DAMPING_S.get(segment.joint, default_s)) for segment in segments)
+    damping_s = (_rounded(scale * by_joint.get(segment.joint, default_s)) for segment in segments)
     return Servos(DELAYS_MS[0], tuple(damping_s), (1.0,) * len(segments))
 
 
