@@ -18,7 +18,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
+from contextlib import contextmanager, nullcontext, redirect_stderr, redirect_stdout, suppress
 from functools import partial
 from itertools import islice
 from multiprocessing import current_process, get_context
@@ -27,7 +27,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from decmesh.launch import call_watch
-from decmesh.launch.call_watch import CallWatch, WorkerEnd
+from decmesh.launch.call_watch import CallWatch
 from decmesh.launch.exit_with_parent import request_kill
 from decmesh.launch.machine_errors import MachineError, kill_error, machine_checked
 from decmesh.launch.workers import (
@@ -84,20 +84,20 @@ def call_isolated(
     if current_process().daemon or not can_fork():
         with machine_checked():
             return _silently(work)
-    watch = CallWatch(set())
-    with watch.worker_end.stacks:
-        watched = watch.worker_end if watch_calls else None
-        connection, process = _start(partial(_run_isolated, work, watched))
+    watch = CallWatch(set()) if watch_calls else None
+    with watch.worker_end.stacks if watch else nullcontext():
+        connection, process = _start(partial(_run_isolated, work, watch))
     result: Result | MachineError | None = None
     try:
-        if _has_reply(connection, timeout_s, partial(watch.hang, process.pid)):
+        if _has_reply(connection, timeout_s, lambda: watch.hang(process.pid) if watch else None):
             result = connection.recv()
     except EOFError:
         process.join(EXIT_TIMEOUT_S)
         result = kill_error("the process of a run", process.exitcode)
     finally:
         kill_process(process, with_descendants=result is None)
-        watch.close()
+        if watch:
+            watch.close()
         connection.close()
     if isinstance(result, MachineError):
         raise result
@@ -116,10 +116,10 @@ def _has_reply(
     return True
 
 
-def _run_isolated(work: Callable[[], Result], watched: WorkerEnd | None) -> Result | MachineError:
+def _run_isolated(work: Callable[[], Result], watch: CallWatch | None) -> Result | MachineError:
     exit_with_parent()
-    if watched is not None:
-        watched.install()
+    if watch:
+        watch.worker_end.install()
     if signal.getsignal(signal.SIGINT) != signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.SIG_DFL)
     # Ctrl-C must also reach the programs that custom code starts, which inherit the mask.
