@@ -51,9 +51,9 @@ def test_the_file_has_the_elements_and_attributes_of_the_xunit_schema(tmp_path):
     write_cases(cases, tmp_path / "result.xml", name="suite")
     suite = ET.parse(tmp_path / "result.xml").getroot()  # noqa: S314 - written by this test
     counts = {"tests": "3", "failures": "1", "errors": "0", "skipped": "1"}
-    assert (suite.tag, suite.attrib) == ("testsuite", {"name": "suite", **counts})
+    assert (suite.tag, suite.attrib) == ("testsuite", {"name": "suite", "time": "0.000", **counts})
     assert [(case.tag, set(case.attrib)) for case in suite] == [
-        ("testcase", {"name", "classname"})
+        ("testcase", {"name", "classname", "time"})
     ] * 3
     assert [(child.tag, set(child.attrib)) for case in suite for child in case] == [
         ("system-out", set()),
