@@ -6,6 +6,8 @@ another host counts when it has finished. No result depends on a meter.
 """
 
 import mmap
+import os
+import time
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -15,6 +17,7 @@ from typing import IO, Any
 
 METERS_MAX = 512
 COUNTER_BYTES = 8
+REDRAW_S = 0.2
 SAMPLE_S = 0.5
 """The shortest time between two samples for the estimate of the time left."""
 
@@ -29,6 +32,7 @@ class TickMeter:
             with suppress(OSError, ValueError), open(path, "r+b") as file:  # noqa: PTH123
                 memory = mmap.mmap(file.fileno(), METERS_MAX * COUNTER_BYTES)
         self._counters = memoryview(memory).cast("q")
+        self.redraw: Callable[[], None] = lambda: None
 
     def __reduce__(self) -> tuple[Any, ...]:
         """A worker opens the file before the run, so it is not taken for an input of that run."""
@@ -61,6 +65,13 @@ def count_ticks(ticks: int) -> None:
     """Add simulated ticks to the meter of the enclosing `metered`, if there is one."""
     if (meter := _meter.get()) is not None:
         meter.ticks += ticks
+        meter.redraw()
+
+
+def redraw_bar() -> None:
+    """Show the ticks that a fork has counted in the enclosing `metered`, while waiting for it."""
+    if (meter := _meter.get()) is not None:
+        meter.redraw()
 
 
 class WorkCount:
@@ -104,8 +115,19 @@ class WorkCount:
         return meter
 
     def start_local_run(self, ticks: int) -> TickMeter:
-        """Like `start_run`, for this process and its forks. It has no file to leave behind."""
-        meter = TickMeter()
+        """Like `start_run`, for this process and its forks. It has no file to leave behind.
+
+        The meter redraws the bar, because a process with a thread for that could not fork.
+        """
+        meter, pid, due_s = TickMeter(), os.getpid(), 0.0
+
+        def redraw() -> None:
+            nonlocal due_s
+            if os.getpid() == pid and time.monotonic() >= due_s:
+                due_s = time.monotonic() + REDRAW_S
+                self._on_change()
+
+        meter.redraw = redraw
         self._running[meter] = ticks
         return meter
 

@@ -10,7 +10,7 @@ from rich.cells import cell_len
 
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import WrappedText, padded_to_wrap
-from tests.screen import Screen
+from tests.screen import Screen, decmesh_screen
 
 PRELUDE = """
 import os, signal, sys
@@ -129,3 +129,22 @@ def test_a_plain_message_is_padded_to_the_terminal(columns: int, shown: bytes) -
         stream.flush()
         assert screen.read(100) == shown
         stream.detach()
+
+
+@pytest.mark.slow
+def test_a_follow_up_under_a_bar_cannot_end_the_command(tmp_path: Path) -> None:
+    """A bar with a thread would keep the follow-up of custom code in the command's process."""
+    (tmp_path / "late.py").write_text(
+        "import os\n"
+        "class Servo:\n"
+        "    def __init__(self, config): ...\n"
+        "    def torque_nm(self, seen):\n"
+        "        return os._exit(77) if seen.tick == 150 else 0.0\n"
+    )
+    command = (
+        "run paper --twin --strict --set run.duration_s=0.1 --set controller.hip=late:Servo"
+        ' --set event=[{do="cut",link="knee-hip",at_s=0.05,duration_s=0.01}]'
+    )
+    with decmesh_screen(command, columns=200, cwd=tmp_path) as screen:
+        assert screen.finish() != 77
+    assert "custom code hung or exited" in " ".join(screen.lines)

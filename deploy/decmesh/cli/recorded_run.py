@@ -180,7 +180,10 @@ def _summarise(
 
     is_gate = bool(gate.strict or gate.junit or source.scenario.requirements)
     ticks = longest_test_ticks(source.scenario)
-    with progress("verdict", ticks, "left at most") as work, metered(work.start_local_run(ticks)):
+    with (
+        progress("verdict", ticks, "left at most", threaded=False) as work,
+        metered(work.start_local_run(ticks)),
+    ):
         return summarise_run(
             source, recording, strict=gate.strict, allow=gate.allow, is_gate=is_gate
         )

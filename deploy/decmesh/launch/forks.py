@@ -39,6 +39,7 @@ from decmesh.launch.workers import (
     print_note,
     result_or_error,
 )
+from decmesh.work_count import redraw_bar
 
 Result = TypeVar("Result")
 _NUMBER = struct.Struct("<I")
@@ -109,6 +110,7 @@ def _has_reply(
 ) -> bool:
     until_s = time.monotonic() + timeout_s
     while not connection.poll(min(call_watch.POLL_S, timeout_s)):
+        redraw_bar()
         if line := hang():
             print_note(line)
         if line or time.monotonic() >= until_s:
