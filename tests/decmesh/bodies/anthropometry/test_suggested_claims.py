@@ -52,7 +52,8 @@ def test_the_suggested_claim_holds_for_a_default_body(options, tmp_path):
     assert "untested" not in text
     claims = tomllib.loads(commented.replace("\n# ", "\n"))
     assert decmesh.test(file, out=tmp_path / "own", workers=1)
-    assert bool(claims) != ("--legs 2" in options and "typical" in options)
+    can_chatter = "neck" in options or ("--legs 2" in options and "typical" in options)
+    assert bool(claims) != can_chatter
     if not claims:
         return
     is_full = options in LEAST_MARGIN or os.environ.get("DECMESH_ALL_BODIES")
