@@ -16,7 +16,8 @@ from decmesh.launch.machine_errors import machine_checked
 from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from decmesh.launch.run import run as launch
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy, longest_test_ticks
+from decmesh.metrics.judging.durations import longest_test_ticks
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.results import open_spool
 from decmesh.progress import TickBar, err
 from decmesh.recording.arrays import Recording

@@ -16,7 +16,7 @@ from decmesh.atomic_file import atomic_text
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.failure import writing
 from decmesh.metrics.failsafe import RULES_ADVICE
-from decmesh.metrics.judging.follow_up import longest_test_ticks
+from decmesh.metrics.judging.durations import longest_test_ticks
 from decmesh.metrics.judging.judgement import Status
 from decmesh.progress import TickBar, progress
 from decmesh.scenario.writing import scenario_text

@@ -175,7 +175,7 @@ def _summarise(
     source: "RecordSource", recording: "Recording", gate: GateOptions
 ) -> "FinishedRun | None":
     """Judge a run, with a progress bar for the follow-up that this may simulate."""
-    from decmesh.metrics.judging.follow_up import longest_test_ticks
+    from decmesh.metrics.judging.durations import longest_test_ticks
     from decmesh.metrics.results import summarise_run
 
     is_gate = bool(gate.strict or gate.junit or source.scenario.requirements)

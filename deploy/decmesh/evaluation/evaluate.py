@@ -2,11 +2,12 @@
 
 from collections.abc import Callable
 from contextlib import nullcontext
+from functools import partial
 
 from msgspec.structs import replace
 
 from decmesh.evaluation.judged_run import JudgedRequirement, JudgedRun, Numbers
-from decmesh.evaluation.policy import Policy, Reference, needs
+from decmesh.evaluation.policy import LongerRun, Policy, Reference, Stage, stages
 from decmesh.evaluation.recovery import (
     can_end_early,
     deviates,
@@ -44,21 +45,23 @@ def evaluate(
     Raises `MachineError`, whatever the policy.
     """
     run, simulation = _attempt(scenario, policy, reference, measure)
-    runs = [run]
-    while reference and (longer := reference.longer):
-        if not needs(longer.length, runs[-1], policy, reference):
-            break
-        reference = longer.reference
-        shorter = (
-            simulation if longer.continues and simulation and simulation.can_lengthen else None
-        )
-        run, simulation = _attempt(longer.scenario, policy, reference, measure, shorter)
-        # The energy check at the end of the shorter run can make the later checks stricter.
-        if shorter and (run.error or shorter.plant.body.diverged):
-            run, simulation = _attempt(longer.scenario, policy, reference, measure)
-        runs.append(run)
-    for earlier in reversed(runs[:-1]):
-        run = replace(earlier, longer=run)
+    if reference is None:
+        return run
+
+    def next_run(_shorter: JudgedRun, longer: LongerRun) -> JudgedRun:
+        nonlocal simulation
+        attempt = partial(_attempt, longer.scenario, policy, longer.reference, measure)
+        if longer.continues and (continued := simulation) and continued.can_lengthen:
+            result, simulation = attempt(continued)
+            # The energy check at the end of the shorter run can make the later checks stricter.
+            if not (result.error or continued.plant.body.diverged):
+                return result
+        result, simulation = attempt()
+        return result
+
+    *shorter, (_, run, _) = stages(Stage("own", run, reference), policy, next_run)
+    for earlier in reversed(shorter):
+        run = replace(earlier.run, longer=run)
     return run
 
 

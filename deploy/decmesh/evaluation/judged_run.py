@@ -103,20 +103,8 @@ class JudgedRun(Struct, frozen=True, omit_defaults=True):
         is_fatal = self.follow_up is not None and self.follow_up.is_fatal
         return gates.binding_follow_up(gate) if is_fatal else gate
 
-    def problems(self, allow: Iterable[str], known: Iterable[Reason] = ()) -> tuple[Reason, ...]:
-        """Return the reasons that fail a trial. Only a complete run has allowed or known ones."""
-        if not self.complete:
-            return tuple(self.counted(gates.TRIAL))
-        return beyond(self.counted(gates.TRIAL.allowing(allow)), known)
-
 
 def is_complete(ending: str, reasons: Iterable[Reason]) -> bool:
     """Return `JudgedRun.complete` for a run with this ending and these reasons."""
     fell = any(reason.kind == VerdictKind.FALL for reason in reasons)
     return ending in (COMPLETE, CUT_OFF) and not fell
-
-
-def beyond(reasons: Iterable[Reason], others: Iterable[Reason]) -> tuple[Reason, ...]:
-    """Return the reasons whose kind and subject none of the others has."""
-    known = {(other.kind, other.subject) for other in others}
-    return tuple(reason for reason in reasons if (reason.kind, reason.subject) not in known)

@@ -1,28 +1,20 @@
-"""The inputs of an evaluation besides its scenario, and the rule for the length of a trial.
+"""The inputs of an evaluation besides its scenario, and the sequence of a trial's runs.
 
-A trial is a run to which a search adds faults. It lasts up to three durations, and the first
-failure is its outcome:
-
-1. The scenario's own duration, exactly as in `decmesh run`, so that no longer run can dilute it.
-2. The extended duration, if a fault is too late to show its effect and the run has not recovered.
-3. The follow-up, which is at least as long as that of a test. As a shortcut, a run that ends on the
-   fault-free motion omits it, unless the policy `always_follows`.
-
-A longer run is not blamed for a problem that the fault-free run of the same duration has too.
+`judging.durations` decides their lengths, and `judging.gates` the reasons that count in them.
 """
 
-from typing import Literal, NamedTuple
+from collections.abc import Callable
+from typing import NamedTuple
 
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.evaluation.recovery import Checkpoints
 from decmesh.evaluation.totals import Energies
+from decmesh.metrics.judging import gates
+from decmesh.metrics.judging.durations import Length, motion_needs
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
-from decmesh.metrics.judging.judgement import Reason
+from decmesh.metrics.judging.judgement import Reason, beyond
 from module_agent.assembly import SANDBOXED, CustomParts
 from protocol.robot.scenario import Scenario
-
-Length = Literal["own", "extended", "follow-up"]
-"""The durations of a trial, in increasing order. The first is that of the scenario."""
 
 
 class Policy(NamedTuple):
@@ -34,6 +26,8 @@ class Policy(NamedTuple):
     custom: CustomParts = SANDBOXED
     raises: bool = False
     """Whether an exception reaches the caller, instead of failing the run."""
+    is_claim: bool = False
+    """Whether a trial is judged like an event, and not by the wider rules of a search."""
     always_follows: bool = False
     """Whether a trial gets its follow-up even if it ends on the fault-free motion."""
 
@@ -66,8 +60,35 @@ class LongerRun(NamedTuple):
     """Whether continuing the shorter run gives the same result as a new run."""
 
 
-def needs(length: Length, run: JudgedRun, policy: Policy, reference: Reference) -> bool:
-    """Return whether a run of this length could add to a shorter one."""
-    if run.recovered or not run.complete or run.problems(policy.allow, reference.known):
-        return False
-    return length == "extended" or run.deviates or policy.always_follows
+class Stage(NamedTuple):
+    """One run of a trial."""
+
+    length: Length
+    run: JudgedRun
+    reference: Reference
+
+    def problems(self, policy: Policy) -> tuple[Reason, ...]:
+        """Return the reasons that fail the trial. Only a complete run has allowed or known ones."""
+        if not self.run.complete:
+            return tuple(self.run.counted(gates.TRIAL))
+        is_longer = self.length != "own"
+        gate = gates.trial_gate(policy.allow, is_claim=policy.is_claim, is_longer=is_longer)
+        return beyond(self.run.counted(gate), self.reference.known)
+
+    def needs(self, length: Length, policy: Policy) -> bool:
+        """Return whether a run of this length could add to this one."""
+        if self.run.recovered or not self.run.complete or self.problems(policy):
+            return False
+        return policy.always_follows or motion_needs(length, deviates=self.run.deviates)
+
+
+def stages(
+    first: Stage, policy: Policy, next_run: Callable[[JudgedRun, LongerRun], JudgedRun | None]
+) -> list[Stage]:
+    """Return the runs that a policy needs. `next_run` simulates one, or reads a stored one."""
+    found = [first]
+    while (longer := found[-1].reference.longer) and found[-1].needs(longer.length, policy):
+        if (run := next_run(found[-1].run, longer)) is None:
+            break
+        found.append(Stage(longer.length, run, longer.reference))
+    return found

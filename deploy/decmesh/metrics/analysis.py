@@ -13,10 +13,9 @@ import msgspec
 
 from decmesh.metrics.injected.lost_events import LostEvent
 from decmesh.metrics.injected.obstacles import Obstacle
+from decmesh.metrics.judging.durations import lasting_end, leader_end
 from decmesh.metrics.judging.follow_up import (
     FACT,
-    FOLLOW_UP_S,
-    TAIL_S,
     FollowUp,
     FollowUpPolicy,
     OpenFault,
@@ -83,14 +82,11 @@ class RunAnalysis(RunMetrics):
             return self._stored.follow_up if run.end_tick == run.scenario.run.ticks else None
         if not (self._continued or self._policy.covers(run.scenario)):
             return None
-        faults = self._open_faults if self._follows_faults else []
-        horizons = [fault.decided_tick for fault in faults]
-        if self._is_test and can_continue(self):
-            horizons.append(run.end_tick + round(FOLLOW_UP_S / run.tick_s))
-        ticks = max([self._leader_horizon_tick(), *horizons])
+        faults_end_tick = self.followed_ticks(is_test=self._is_test) if self._follows_faults else 0
+        ticks = max(self._leader_horizon_tick(), faults_end_tick)
         if ticks <= run.end_tick:
             return None
-        known = self._observed_verdicts if horizons else None
+        known = self._observed_verdicts if faults_end_tick else None
         return simulate_follow_up(
             self,
             self._facts,
@@ -101,13 +97,19 @@ class RunAnalysis(RunMetrics):
             continued=self._continued,
         )
 
+    def followed_ticks(self, *, is_test: bool) -> int:
+        """Return the duration that shows the outcome of all faults; 0 if the run itself does."""
+        run, ends = self.trajectory, [fault.decided_tick for fault in self._open_faults]
+        if is_test and can_continue(self):
+            ends.append(lasting_end(run.scenario, run.end_tick))
+        return max(ends, default=0)
+
     def _leader_horizon_tick(self) -> int:
         """Return the tick up to which the follow-up looks for a leader; 0 if it need not."""
-        run = self.trajectory
-        wait_s = TAIL_S if self._follows_faults else min(leader_wait_s(self), FOLLOW_UP_S)
-        if not (wait_s and awaits_leader(self)):
+        required_s = None if self._follows_faults else leader_wait_s(self)
+        if required_s == 0.0 or not awaits_leader(self):
             return 0
-        return run.end_tick + max(round(wait_s / run.tick_s), run.scenario.election.period_ticks)
+        return leader_end(self.trajectory.scenario, self.trajectory.end_tick, required_s)
 
     @property
     def next_leader_tick(self) -> int | None:

@@ -8,6 +8,7 @@ import pytest
 
 from decmesh.acceptance.runs import OwnRun
 from decmesh.evaluation.cases import EVALUATIONS
+from decmesh.metrics.judging import durations
 from decmesh.metrics.judging.judgement import Status, status_for
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.sweep.journal import Journal, study_folder
@@ -25,6 +26,8 @@ PLANS = int(os.environ.get("DECMESH_AGREEMENT_PLANS", "1"))
 ROBUST = "failsafe.mode=fail-operational", "board.*.servo.torque_limit_nm=300"
 TWO_LEGS_KINDS = ("cut", "unplug", "loss", "motor-weak", "push")
 ONLY_TWO_LEGS = tuple(kind for kind in KINDS if kind.startswith("roll"))
+IMU_OFF = Fault(Target("sensor", "ankle.imu", (0,)), 20, 2, "off")
+DRIFT = Fault(Target("drift", "ankle.imu", (0,)), 20, 1, 0.4, lasting=True)
 LATENT = '''
 class Latent:
     """Works as before after an invalid IMU reading, but crashes much later."""
@@ -53,25 +56,28 @@ link = {name = "pole", mass_kg = 60, length_m = 1.6, com_m = 0.9}
 
 
 @contextmanager
-def running(folder, name, settings, claims):
+def running(folder, name, settings, claims, allow=()):
     source = read_scenario(name)._replace(tree=tree_of(name, settings))
     subject = Subject(source, 0.1, claims)
     with Journal(study_folder(folder / "out", "agreement")) as journal:
-        runner = PlanRunner(subject, Sweep(EVALUATIONS, journal, Pool()), (), lambda: None)
+        runner = PlanRunner(subject, Sweep(EVALUATIONS, journal, Pool()), allow, lambda: None)
         assert not runner.run_fault_free().failed
         assert runner.late_failure() is None
         yield subject, runner
 
 
+def event_run(subject, plan, allow=()):
+    return OwnRun(subject.scenario_of(plan), frozenset(allow), 0).evaluate()
+
+
 def event_status(subject, plan):
-    run = OwnRun(subject.scenario_of(plan), frozenset(), 0).evaluate()
+    run = event_run(subject, plan)
     return status_for(run.counted(run.test_gate(())))
 
 
 def shorten_follow_ups(monkeypatch):
-    for module in ("metrics.judging.follow_up", "metrics.analysis", "tolerance.plans.subject"):
-        for name, seconds in (("TAIL_S", 0.5), ("FOLLOW_UP_S", 1.5), ("TWO_LEGS_S", 2.5)):
-            monkeypatch.setattr(f"decmesh.{module}.{name}", seconds, raising=False)
+    for name, seconds in (("TAIL_S", 0.5), ("FOLLOW_UP_S", 1.5), ("TWO_LEGS_S", 2.5)):
+        monkeypatch.setattr(durations, name, seconds)
 
 
 @pytest.mark.parametrize(
@@ -96,13 +102,12 @@ def test_a_trial_and_an_event_agree(name, settings, kinds, tmp_path, monkeypatch
             own = subject.scenario_of(plan)
             longer = plan._replace(length="follow-up")
             assert subject.longer_scenario(longer, own) == subject.scenario_of(longer)
-            # A failure after the event's follow-up must show in the file of its finding.
-            status = event_status(
-                subject, plan._replace(length=outcome.length if outcome.failed else "own")
-            )
-            assert (status is not Status.PASS) if outcome.failed else (status is not Status.FAIL), (
-                plan
-            )
+            event = event_run(subject, plan)
+            status = status_for(event.counted(event.test_gate(())))
+            assert outcome.failed == (status is Status.FAIL), plan
+            if event.follow_up and not event.follow_up.is_fatal:
+                followed_ticks = round(event.follow_up.simulated_s / subject.tick_s)
+                assert subject.ticks_of(longer) == subject.ticks + followed_ticks, plan
 
 
 @pytest.mark.parametrize(("drift_deg_s", "fails"), [(0.1, True), (0.001, False)])
@@ -118,13 +123,32 @@ def test_a_drift_is_followed_although_the_motion_matches(drift_deg_s, fails, tmp
 def test_custom_code_is_followed_although_the_motion_matches(tmp_path):
     (tmp_path / "latent.py").write_text(LATENT, encoding="utf-8")
     (file := tmp_path / "pole.toml").write_text(POLE, encoding="utf-8")
-    plan = Plan((Fault(Target("sensor", "ankle.imu", (0,)), 20, 2, "off"),))
+    plan = Plan((IMU_OFF,))
     with running(tmp_path, str(file), [], [parse_claim("imu=10ms")]) as (subject, runner):
         (outcome,) = runner.run([plan])
     assert ("controller-fault" in outcome.kinds, outcome.length) == (True, "follow-up")
     assert event_status(subject, plan) is Status.FAIL
 
 
+@pytest.mark.parametrize(
+    ("claim", "fault", "allowed", "fails"),
+    [
+        ("imu=10ms", IMU_OFF, "controller-fault", True),
+        ("imu=10ms", IMU_OFF, "late-fault", True),
+        ("imu-drift=1deg/s", DRIFT, "end-stop", True),
+        ("imu-drift=1deg/s", DRIFT, "late-fault", False),
+    ],
+)
+def test_an_allowed_warning_has_the_same_effect_on_both(claim, fault, allowed, fails, tmp_path):
+    (tmp_path / "latent.py").write_text(LATENT, encoding="utf-8")
+    (file := tmp_path / "pole.toml").write_text(POLE, encoding="utf-8")
+    with running(tmp_path, str(file), [], [parse_claim(claim)], [allowed]) as (subject, runner):
+        (outcome,) = runner.run([plan := Plan((fault,))])
+    event = event_run(subject, plan, [allowed])
+    assert outcome.failed == bool(event.counted(event.test_gate([allowed]))) == fails
+
+
 def test_a_weak_motor_of_two_legs_is_followed_as_long_as_its_event():
     subject = Subject(read_scenario("biped"), 0.1, [parse_claim("motor-weak=50%")])
-    assert subject.ticks_of("follow-up") == subject.ticks + round(30.0 / subject.tick_s)
+    weak = Fault(Target("motor-weak", "left_knee"), 700, 1, 0.5, lasting=True)
+    assert subject.ticks_of(Plan((weak,), length="follow-up")) == 700 + round(30.0 / subject.tick_s)

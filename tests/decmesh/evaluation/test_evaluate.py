@@ -15,7 +15,7 @@ from decmesh.tolerance.plans.faults import Fault, Plan, Target
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.trials.runner import PlanRunner
 from decmesh.tolerance.trials.trial import Trial
-from tests.decmesh.tolerance.models import Pool
+from tests.decmesh.tolerance.models import Pool, problems_of
 
 SHORT = ["run.duration_s=0.05"]
 
@@ -23,7 +23,7 @@ SHORT = ["run.duration_s=0.05"]
 def test_a_crash_is_a_reason_that_no_journal_stores():
     run = evaluate(load("paper", SHORT), Policy(), measure=lambda _analysis: 1 / 0)
     assert run.error.startswith("ZeroDivisionError")
-    assert run.problems(()) == run.reasons
+    assert problems_of(run) == run.reasons
     assert EVALUATIONS.encode(run) is None
     with pytest.raises(ZeroDivisionError):
         evaluate(load("paper", SHORT), Policy(raises=True), measure=lambda _analysis: 1 / 0)

@@ -2,6 +2,7 @@
 
 from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.evaluation.judged_run import JudgedRun
+from decmesh.evaluation.policy import Policy, Reference, Stage
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.tolerance.trials.budget import drive
@@ -10,6 +11,11 @@ from decmesh.tolerance.trials.trial import TrialResult
 PASSED = TrialResult(complete=True, problems=())
 FAILED = TrialResult(complete=False, problems=(Reason.of(RunVerdict("fall", "the body fell")),))
 STOOD, FELL = JudgedRun("complete", ()), JudgedRun("fell", FAILED.problems)
+
+
+def problems_of(run, allow=(), known=()):
+    """Return the reasons that fail a trial with only this run."""
+    return Stage("own", run, Reference(known=known)).problems(Policy(allow=frozenset(allow)))
 
 
 class Pool:

@@ -7,13 +7,12 @@ import pytest
 from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.failure import FailedError
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging import gates
+from decmesh.metrics.judging import durations, gates
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance.plans import subject
 from decmesh.tolerance.plans.claims import parse_claim
 from decmesh.tolerance.plans.options import StressOptions
 from decmesh.tolerance.stress_test import StressTest
@@ -21,7 +20,7 @@ from decmesh.tolerance.trials import trial
 from decmesh.tolerance.views.junit import junit_cases
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import FAULTS
-from tests.decmesh.tolerance.models import FELL, ModelPool, Pool
+from tests.decmesh.tolerance.models import FELL, ModelPool, Pool, problems_of
 
 POLE = """
 controller = "servo:Servo"
@@ -74,8 +73,8 @@ BIASED = {"longest_s": 0.05, "runs": 14, "allow": frozenset({"sole-exceeded"})}
 
 @pytest.fixture
 def stress(tmp_path, monkeypatch):
-    monkeypatch.setattr(subject, "TAIL_S", 0.1)
-    monkeypatch.setattr(subject, "FOLLOW_UP_S", 0.3)
+    monkeypatch.setattr(durations, "TAIL_S", 0.1)
+    monkeypatch.setattr(durations, "FOLLOW_UP_S", 0.3)
     (tmp_path / "servo.py").write_text(SERVO, encoding="utf-8")
     (file := tmp_path / "pole.toml").write_text(POLE, encoding="utf-8")
 
@@ -140,7 +139,7 @@ def test_an_allowed_warning_fails_no_run(stress):
 
 
 def test_a_run_that_ends_early_fails_whatever_is_allowed():
-    assert FELL.problems({"fall"}, known=FELL.reasons) == FELL.reasons
+    assert problems_of(FELL, {"fall"}, known=FELL.reasons) == FELL.reasons
     assert not FELL.complete
 
 
@@ -155,7 +154,7 @@ def test_a_violated_requirement_is_a_finding(stress):
 
 @pytest.mark.slow
 def test_a_scenario_that_falls_in_its_follow_up_confirms_no_claim(stress, monkeypatch):
-    monkeypatch.setattr(subject, "FOLLOW_UP_S", 5.0)
+    monkeypatch.setattr(durations, "FOLLOW_UP_S", 5.0)
     claims, event = (parse_claim("unplug=5ms"),), 'at_s=0.25,do="motor",joint="ankle",fault="off"'
     assert stress(claims=claims).claims_hold
     result = stress(f"event=[{{{event}}}]", claims=claims)

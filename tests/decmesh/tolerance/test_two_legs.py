@@ -27,6 +27,7 @@ from decmesh.tolerance.views import result_text
 from decmesh.tolerance.views.page import stress_page
 from protocol.robot.events import boards_of
 from tests.decmesh.tolerance.examples import TABLE, failing_row, passing_row, result
+from tests.decmesh.tolerance.models import problems_of
 from tests.decmesh.tolerance.test_output import printed
 
 
@@ -115,7 +116,7 @@ def test_selected_rows_share_a_small_budget():
 def test_warnings_that_only_restate_an_outage_do_not_fail_a_run():
     kinds = "ankle-link", "undriven-holder", "foot-slip"
     run = JudgedRun("complete", tuple(Reason.of(RunVerdict(kind, "")) for kind in kinds))
-    assert [problem.kind for problem in run.problems(())] == ["foot-slip"]
+    assert [problem.kind for problem in problems_of(run)] == ["foot-slip"]
 
 
 def test_the_longest_names_fit_80_columns_and_untested_rows_stand_apart():

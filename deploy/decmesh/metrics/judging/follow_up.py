@@ -2,16 +2,7 @@
 
 A run can end before the outcome of a fault is known. The follow-up repeats it in-process and
 continues it. It changes no tick, measure or hash of the run. External programs cannot be repeated
-in-process, so a test lets their processes run on instead.
-
-1. A timed fault or a disturbance is followed until `TAIL_S` after its end.
-2. A permanent fault, load, reference, force or tilt is followed for another `FOLLOW_UP_S`.
-3. With two legs, a motor or board that is lost for good is also followed until `TWO_LEGS_S` after
-   its loss, because the other leg delays the fall.
-4. A load-bearing joint that ends at its torque limit is followed for `TAIL_S`.
-5. So is a run whose last election failed or whose leader is lost, to find its next leader.
-6. In a test, every run is followed for at least `FOLLOW_UP_S`, because it may fail without a fault.
-   If a fault begins after the last election, the requirements on elections cover that time too.
+in-process, so a test lets their processes run on instead. `durations` has the rules on its length.
 """
 
 from dataclasses import replace
@@ -24,6 +15,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType, ValidationError, convert
 from decmesh.metrics.injected.faults import Fault, FaultKind
 from decmesh.metrics.injected.ledger import Ledger
 from decmesh.metrics.injected.lost_events import FaultId, LostEvent
+from decmesh.metrics.judging.durations import lasting_end, loss_end, timed_end
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict, VerdictKind
 from decmesh.metrics.network.failover import first_open_loss
 from decmesh.metrics.posture.loose_joints import joints_at_limit
@@ -34,7 +26,6 @@ from plant_server.session.record import COMPLETE
 from protocol.robot.events import Admission, Plug
 from protocol.robot.scenario import Scenario
 
-TAIL_S, FOLLOW_UP_S, TWO_LEGS_S = 4.0, 20.0, 30.0
 FACT = "judging"
 
 
@@ -130,15 +121,6 @@ def is_built_in(scenario: Scenario) -> bool:
     return not (any(classes) or scenario.emulated or scenario.has_step_boards)
 
 
-def longest_test_ticks(scenario: Scenario) -> int:
-    """Return a duration that covers a test's run and its follow-up, whatever happens in them."""
-    follow_up_s = FOLLOW_UP_S
-    if scenario.event_ticks:
-        follow_up_s = TWO_LEGS_S if scenario.has_two_legs else FOLLOW_UP_S + TAIL_S
-    follow_up_ticks = round(follow_up_s / scenario.run.tick_s)
-    return scenario.run.ticks + max(follow_up_ticks, scenario.election.period_ticks)
-
-
 def open_faults(
     metrics: RunMetrics, facts: dict[str, Any], *, is_continued: bool = False
 ) -> list[OpenFault]:
@@ -150,12 +132,8 @@ def open_faults(
     is_followed = is_continued or can_follow(scenario)
     if not can_continue(metrics):
         return []
-    tail_ticks, lasting_ticks, two_legs_ticks = (
-        round(duration_s / run.tick_s) for duration_s in (TAIL_S, FOLLOW_UP_S, TWO_LEGS_S)
-    )
-    horizon_tick = run.end_tick + lasting_ticks
+    horizon_tick = lasting_end(scenario, run.end_tick)
     planned = _planned(run, facts, horizon_tick)
-    slow_kinds = (FaultKind.OUTAGE, FaultKind.MOTOR) if scenario.has_two_legs else ()
     # Without a follow-up, constant link conditions are a property of the robot.
     initial = set() if is_followed else set(Ledger(replace(planned, events=[])).intervals)
     found = []
@@ -166,15 +144,16 @@ def open_faults(
         elif fault in initial or (fault.is_trace and not is_followed):
             continue
         elif fault.end_tick < horizon_tick:
-            found.append(OpenFault(fault, fault.end_tick + tail_ticks))
+            found.append(OpenFault(fault, timed_end(scenario, fault.end_tick)))
         else:
-            slow_tick = fault.first_tick + two_legs_ticks if fault.kind in slow_kinds else 0
+            is_loss = fault.kind in (FaultKind.OUTAGE, FaultKind.MOTOR)
+            slow_tick = loss_end(scenario, fault.first_tick) if is_loss else 0
             # Without a follow-up, only a run that is long enough itself can decide.
-            own_tick = horizon_tick if is_followed else fault.first_tick + lasting_ticks
+            own_tick = horizon_tick if is_followed else lasting_end(scenario, fault.first_tick)
             found.append(OpenFault(fault, max(own_tick, slow_tick), is_lasting=True))
     for joint, tick in joints_at_limit(run):
         fault = Fault(tick, run.end_tick, f"{joint} at its torque limit")
-        found.append(OpenFault(fault, run.end_tick + tail_ticks))
+        found.append(OpenFault(fault, timed_end(scenario, run.end_tick)))
     return [each for each in found if each.decided_tick > run.end_tick]
 
 

@@ -14,6 +14,8 @@ from decmesh.launch.machine_errors import MachineError, note_error
 from decmesh.launch.protected_files import protected_files
 from decmesh.metrics.injected.lost_events import FaultId
 from decmesh.metrics.judging.follow_up import FollowUp, is_built_in, last_open_epoch
+from decmesh.metrics.judging.gates import FAILURES
+from decmesh.metrics.judging.judgement import beyond
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict
 from decmesh.metrics.judging.late_elections import election_values
 from decmesh.metrics.judging.verdicts import verdicts
@@ -26,7 +28,6 @@ from module_agent.assembly import CustomParts
 from protocol.process.streams import one_line
 from protocol.robot.scenario import ConflictError, ScenarioError
 
-FAILURES = Category.FATAL, Category.LOST_POSTURE, Category.EXCEEDED_LIMIT
 TIMEOUT_S_MIN, SLOWDOWN_MAX = 60.0, 10.0
 SAME_RAD = radians(0.1)
 """A repeat is exact, except that a command that arrived during warm-up comes a few ticks later."""
@@ -88,12 +89,12 @@ def _simulate(
         scenario = longer.trajectory.scenario
         if not _repeats(longer.trajectory, run):
             return FollowUp(0.0, obstacle="an in-process run did not repeat the motion")
-        problems = [] if known is None else _beyond(_failures(longer), known)
+        problems = () if known is None else beyond(_failures(longer), known)
         if fatal := [each for each in problems if CATEGORIES[each.kind] is Category.FATAL]:
-            problems = fatal
+            problems = tuple(fatal)
         elif not is_test and problems and (scenario.events or scenario.link_faults):
             fault_free = simulated(replace(scenario, events=(), link_faults=()), custom)
-            problems = _beyond(problems, _failures(RunMetrics(fault_free)))
+            problems = beyond(problems, _failures(RunMetrics(fault_free)))
     except (ConflictError, ScenarioError, OSError) as error:
         return _obstructed(error)
     end_tick = longer.collapse.tick if longer.collapse else longer.trajectory.end_tick
@@ -101,7 +102,7 @@ def _simulate(
     legs = [each.legs.values() or [each] for each in (metrics, longer)]
     return FollowUp(
         simulated_s,
-        tuple(problems),
+        problems,
         acted_later=() if known is None else _acted_later(metrics, longer),
         next_leader_ticks=tuple(map(_next_leader_tick, *legs)),
         failover_end_ticks=tuple(map(_failover_end_tick, *legs)),
@@ -142,8 +143,3 @@ def _repeats(longer: Trajectory, run: Trajectory) -> bool:
 
 def _failures(metrics: RunMetrics) -> list[RunVerdict]:
     return [verdict for verdict in verdicts(metrics) if CATEGORIES[verdict.kind] in FAILURES]
-
-
-def _beyond(problems: Iterable[RunVerdict], others: Iterable[RunVerdict]) -> list[RunVerdict]:
-    known = {(other.kind, other.joint) for other in others}
-    return [problem for problem in problems if (problem.kind, problem.joint) not in known]

@@ -1,6 +1,6 @@
 """The named gates. All differences between the rules of the commands stand here."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 from decmesh.metrics.judging.judgement import Gate
 from decmesh.metrics.judging.kinds import Category, VerdictKind
@@ -30,6 +30,8 @@ SOLUTION = Gate(DEFAULT.categories - _NOT_TESTED - {Category.FAULTY_ELECTIONS})
 FEASIBLE = Gate(EXIT_CODE.categories | {Category.LOST_POSTURE}).allowing({VerdictKind.SAFE_STATE})
 """If the best candidate passes this, the violations of the others do not affect the exit code."""
 
+FAILURES = frozenset({Category.FATAL, Category.LOST_POSTURE, Category.EXCEEDED_LIMIT})
+"""The warnings that count in a follow-up."""
 TRIAL = Gate(
     DEFAULT.categories
     - {Category.SUBSTITUTION, Category.FAULTY_ELECTIONS, Category.UNFINISHED, Category.UNDECIDED},
@@ -62,6 +64,19 @@ SERVO_CHOICE = STRICT_EXIT_CODE
 def verdict_gate(*, strict: bool = False, allow: Iterable[str] = ()) -> Gate:
     """Return the gate of the verdict that a command with these options shows."""
     return (STRICT if strict else DEFAULT).allowing(allow)
+
+
+def later_failures(allow: Collection[str]) -> frozenset[Category]:
+    """Return the `FAILURES` that fail a test. Allowing `late-fault` leaves only the fatal ones."""
+    return frozenset({Category.FATAL}) if VerdictKind.LATE_FAULT in allow else FAILURES
+
+
+def trial_gate(allow: Collection[str], *, is_claim: bool, is_longer: bool) -> Gate:
+    """Return the gate of a trial's run. For a claim, `allow` has the same effect as in a test."""
+    if not is_claim:
+        return TRIAL.allowing(allow)
+    ignored = FAILURES - later_failures(allow) if is_longer else frozenset()
+    return Gate(TRIAL.categories - ignored, TRIAL.allowed.union(allow))
 
 
 def binding_follow_up(gate: Gate) -> Gate:

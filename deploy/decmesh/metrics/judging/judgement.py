@@ -7,7 +7,7 @@ none has a rule of its own. `judge` needs only stored values, so it also serves 
 
 from collections.abc import Iterable, Sequence
 from enum import StrEnum
-from typing import NamedTuple, Self
+from typing import NamedTuple, Self, TypeVar
 
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict
 from decmesh.recording.time_range import EXCERPT
@@ -53,6 +53,19 @@ class Reason(NamedTuple):
     def status(self) -> Status:
         """The status of a run for which this reason counts."""
         return Status.INCONCLUSIVE if self.category.is_inconclusive else Status.FAIL
+
+
+Problem = TypeVar("Problem", Reason, RunVerdict)
+
+
+def beyond(problems: Iterable[Problem], others: Iterable[Problem]) -> tuple[Problem, ...]:
+    """Return the problems whose kind and subject a shorter or fault-free run does not have too."""
+
+    def identity(problem: Problem) -> tuple[str | None, str | None]:
+        return problem.kind, problem.subject if isinstance(problem, Reason) else problem.joint
+
+    known = set(map(identity, others))
+    return tuple(problem for problem in problems if identity(problem) not in known)
 
 
 def status_for(reasons: Sequence[Reason]) -> Status:

@@ -7,7 +7,7 @@ it ends, because leaving it out alone would make the scenario harder than the on
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from decmesh.metrics.judging.follow_up import FOLLOW_UP_S
+from decmesh.metrics.judging.durations import lasting_end
 from decmesh.scenario.inverse_events import pairs_of
 from decmesh.scenario.schema.event_tables import LinkFaultTable, PushTable
 from decmesh.scenario.schema.units import Table, duration
@@ -76,7 +76,7 @@ class Factors:
         return round(float(self._tables[number].get("at_s", 0.0)) / self.tick_s)
 
     def _lasting_ticks(self, number: int) -> int:
-        return self._scenario.run.ticks - self._start(number) + round(FOLLOW_UP_S / self.tick_s)
+        return lasting_end(self._scenario, self._scenario.run.ticks) - self._start(number)
 
     def _ticks(self, number: int) -> int:
         table = self._tables[number]

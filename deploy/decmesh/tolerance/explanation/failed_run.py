@@ -5,7 +5,6 @@ from collections.abc import Callable
 from copy import deepcopy
 from dataclasses import dataclass, field
 from functools import cached_property, partial
-from math import ceil
 from pathlib import Path
 
 from msgspec.structs import replace
@@ -18,13 +17,8 @@ from decmesh.failure import FailedError
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.forks import call_isolated
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import (
-    TAIL_S,
-    TWO_LEGS_S,
-    FollowUpPolicy,
-    can_follow,
-    is_built_in,
-)
+from decmesh.metrics.judging.durations import TWO_LEGS_S, failure_end
+from decmesh.metrics.judging.follow_up import FollowUpPolicy, can_follow, is_built_in
 from decmesh.metrics.judging.follow_up_run import SLOWDOWN_MAX, TIMEOUT_S_MIN
 from decmesh.metrics.judging.judgement import Status
 from decmesh.recording.recorded_events import recorded_tables
@@ -94,8 +88,7 @@ class FailedRun:
 
         A recording gets no follow-up without its events, so a late fall without them would pass.
         """
-        run = self.scenario.run
-        run = replace(run, ticks=run.ticks + round(ceil(later_s + TAIL_S) / run.tick_s))
+        run = replace(self.scenario.run, ticks=failure_end(self.scenario, later_s))
         keys = self.tree.get("run", {}) | {"duration_s": duration(run.ticks, run.tick_s)}
         scenario, tree = (
             replace(self.scenario, run=run, events=(), leader_events=()),

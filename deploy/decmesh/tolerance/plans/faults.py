@@ -3,7 +3,7 @@
 from collections.abc import Container
 from typing import Literal, NamedTuple, assert_never
 
-from decmesh.evaluation.policy import Length
+from decmesh.metrics.judging.durations import Length
 from protocol.robot.biped import SEGMENTS
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import BoardSettings, Scenario

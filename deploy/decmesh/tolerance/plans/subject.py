@@ -13,10 +13,8 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from decmesh.evaluation.policy import Length
-from decmesh.evaluation.recovery import can_hide_state
 from decmesh.evaluation.totals import Energies, longer_requirements
-from decmesh.metrics.judging.follow_up import FOLLOW_UP_S, TAIL_S, TWO_LEGS_S
+from decmesh.metrics.judging.durations import Length, TrialLengths
 from decmesh.metrics.judging.requirements import is_recovery
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
@@ -28,10 +26,10 @@ from decmesh.tolerance.plans.claims import Claim
 from decmesh.tolerance.plans.fault_tables import event_tables, link_tables
 from decmesh.tolerance.plans.faults import Fault, Plan, seconds
 from decmesh.tolerance.plans.start_times import EARLY_S, StartTimes
-from protocol.robot.events import MotorFault, Plug, Unplug
+from protocol.robot.events import Plug, Unplug
 from protocol.robot.link_traces import written_events
 from protocol.robot.modules import Attach
-from protocol.robot.scenario import Scenario, ScenarioEvent
+from protocol.robot.scenario import Scenario
 
 QUEUE_TICKS = 4
 """Allowance for commands that share a tick, of which the plant executes one per tick."""
@@ -44,13 +42,13 @@ class Subject:
         self, source: WrittenScenario, longest_s: float, claims: Sequence[Claim] = ()
     ) -> None:
         """Validate the scenario, for faults of up to `longest_s`. Raises `ScenarioError`."""
-        self._source, self._claims = source, claims
+        self._source = source
         self.scenario = resolved(source._replace(tree=deepcopy(source.tree)))
         self.tick_s = self.scenario.run.tick_s
         self.ticks = self.scenario.run.ticks
         self.longest_ticks = max(1, round(longest_s / self.tick_s))
         self.early_ticks = min(ceil(round(EARLY_S / self.tick_s, 6)), self.ticks)
-        self._tail_ticks = ceil(TAIL_S / self.tick_s)
+        self.lengths = TrialLengths(self.scenario, self.longest_ticks, is_claim=bool(claims))
         self.extends = True
         """Whether runs may be longer than the scenario, which needs a body that stands so long."""
         self.energies: dict[Length, Energies] = {}
@@ -75,27 +73,11 @@ class Subject:
         """Return the distribution of start times, given the fault-free `TrialResult.motion`."""
         return StartTimes(self.ticks, motion, self._event_ticks, self.busy_ticks)
 
-    def ticks_of(self, length: Length) -> int:
-        """Return the duration of a run."""
-        if length == "own":
-            return self.ticks
-        extended_ticks = self.ticks + self.longest_ticks + self._tail_ticks
-        if length == "extended":
-            return extended_ticks
-        events = (*self.scenario.events, *self._leader_commands)
-        losses = [event.tick for event in events if isinstance(event.command, MotorFault | Unplug)]
-        losses += [self.ticks for claim in self._claims if claim.kind == "motor-weak"]
-        slow_ticks = ceil(TWO_LEGS_S / self.tick_s)
-        slow_falls = [tick + slow_ticks for tick in losses if self.scenario.has_two_legs]
-        return max([extended_ticks + ceil(FOLLOW_UP_S / self.tick_s), *slow_falls])
-
-    def always_follows(self, plan: Plan) -> bool:
-        """Return whether a plan needs its follow-up although the robot moves as without faults.
-
-        A claim promises that each of its faults passes as an event. The motion does not show that
-        if the fault lasts, or if custom code can keep a trace of it.
-        """
-        return bool(self._claims) and (not plan.ends or can_hide_state(self.scenario))
+    def ticks_of(self, plan: Plan) -> int:
+        """Return the duration of a plan's run."""
+        lasting = (fault for fault in plan.faults if fault.lasting)
+        losses = [each.start_tick for each in lasting if each.target.kind.startswith("motor")]
+        return self.lengths.ticks(plan.length, max(losses, default=None))
 
     def added_energies(self, plan: Plan) -> Energies:
         """Return the fault-free energies between the end of the scenario and that of a plan's run.
@@ -108,9 +90,9 @@ class Subject:
         return {name: longer[name] - own[name] for name in own if name in longer}
 
     def is_late(self, plan: Plan) -> bool:
-        """Return whether the scenario ends too soon after an outage or a lasting fault's onset."""
+        """Return whether a plan has a fault that needs the extended run."""
         last_tick = max((fault.end_tick for fault in plan.faults), default=0)
-        return not plan.is_fault_free and last_tick + self._tail_ticks > self.ticks
+        return not plan.is_fault_free and self.lengths.is_late(last_tick)
 
     def permits(self, plan: Plan) -> bool:
         """Return whether all faults lie within the run and would act as the plan specifies."""
@@ -133,7 +115,7 @@ class Subject:
         """Return `scenario_of(plan)`, given the plan's scenario of the own duration."""
         if not self.only_lengthens(plan, own):
             return self.scenario_of(plan)
-        return replace(own, run=replace(own.run, ticks=self.ticks_of(plan.length)))
+        return replace(own, run=replace(own.run, ticks=self.ticks_of(plan)))
 
     def only_lengthens(self, plan: Plan, own: Scenario) -> bool:
         """Return whether the longer scenarios of a plan have no other commands than its own one."""
@@ -163,7 +145,7 @@ class Subject:
 
     def _tables(self, plan: Plan) -> dict[str, Any]:
         tables = deepcopy(self._source.tree)
-        if (ticks := self.ticks_of(plan.length)) > self.ticks:
+        if (ticks := self.ticks_of(plan)) > self.ticks:
             tables.setdefault("run", {})["duration_s"] = seconds(ticks, self.tick_s)
         if self.scenario.spare_links:  # Its default rounds would adapt to the added faults.
             tables.setdefault("election", {})["rounds"] = self.scenario.election.rounds
@@ -180,7 +162,7 @@ class Subject:
 
     @property
     def _last_tick(self) -> int:
-        return self.ticks_of("extended" if self.extends else "own")
+        return self.lengths.ticks("extended" if self.extends else "own")
 
     def _overflows_queue(self, plan: Plan) -> bool:
         """Return whether the added commands would push one beyond the scenario's end."""
@@ -223,12 +205,6 @@ class Subject:
                 if other is not fault and other.target == fault.target
             ]
         return any(first <= end_tick and fault.start_tick <= last for first, last in absences)
-
-    @property
-    def _leader_commands(self) -> list[ScenarioEvent]:
-        """The scenario's events for a leader, without a meaningful board."""
-        events = self.scenario.leader_events
-        return [ScenarioEvent(event.tick, event.action.command) for event in events]
 
     def _leader_absences(self, board: int) -> Iterator[tuple[int, int]]:
         """Yield the outages of a board's leader. Another fault can make any board the leader."""

@@ -1,17 +1,18 @@
 """The runs of a stress test: the fault-free ones, and those of the plans that a search requests.
 
-Each plan is one task of a worker; `evaluation.policy` gives its durations. The fault-free follow-up
+Each plan is one task of a worker; `judging.durations` gives its lengths. The fault-free follow-up
 is long, so it is made only when a plan first needs it. The plans of that batch then run again.
 """
 
 from collections.abc import Callable, Iterable, Iterator
 
-from decmesh.evaluation.judged_run import JudgedRun, beyond
-from decmesh.evaluation.policy import Length, LongerRun, Policy, Reference
-from decmesh.evaluation.recovery import can_end_early
+from decmesh.evaluation.judged_run import JudgedRun
+from decmesh.evaluation.policy import LongerRun, Policy, Reference
+from decmesh.evaluation.recovery import can_end_early, can_hide_state
 from decmesh.metrics.injected.rest import moves_at_once
-from decmesh.metrics.judging.follow_up_run import FAILURES
-from decmesh.metrics.judging.kinds import Category, VerdictKind
+from decmesh.metrics.judging.durations import Length
+from decmesh.metrics.judging.gates import later_failures
+from decmesh.metrics.judging.judgement import beyond
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.plans.faults import Plan, seconds
 from decmesh.tolerance.plans.subject import Subject
@@ -68,6 +69,7 @@ class PlanRunner:
         self._add_fault_free("own", baseline)
         self._add_fault_free("extended", extended)
         self._subject.extends = extended.complete
+        self._subject.lengths = self._subject.lengths._replace(tested_ticks=baseline.tested_ticks)
         if not baseline.failed:
             self._unperturbed = self._without_velocity({Plan(): baseline})[Plan()]
         return baseline
@@ -81,7 +83,7 @@ class PlanRunner:
     def late_failure(self) -> TrialResult | None:
         """Like `late_fall`, but also for a crash, a lost posture or an exceeded limit."""
         fall = self.late_fall()
-        categories = (Category.FATAL,) if VerdictKind.LATE_FAULT in self._allowed else FAILURES
+        categories = later_failures(self._allowed)
         failed = (
             run
             for run in self._fault_free.values()
@@ -150,7 +152,7 @@ class PlanRunner:
         trials = (
             Trial(without_initial_velocity(subject.scenario_of(plan)), plan) for plan in outcomes
         )
-        self._work.expect(sum(map(self._ticks, outcomes)))
+        self._work.expect(sum(map(self._subject.ticks_of, outcomes)))
         return self._outcomes(trials, _ignore)
 
     def with_late_effects(self, plan: Plan, outcome: TrialResult) -> TrialResult:
@@ -207,7 +209,7 @@ class PlanRunner:
         return "throughout" if tick is None else f"until {seconds(tick, self._subject.tick_s):g} s"
 
     def _fault_free_note(self, length: Length, outcome: TrialResult) -> str:
-        duration_s = seconds(self._subject.ticks_of(length), self._subject.tick_s)
+        duration_s = seconds(self._subject.lengths.ticks(length), self._subject.tick_s)
         messages = "; ".join(problem.message for problem in outcome.problems)
         effect = (
             "Runs of that duration are judged only by their other problems."
@@ -223,12 +225,9 @@ class PlanRunner:
         self, plans: list[Plan], on_outcome: OnOutcome = _ignore, *, is_budgeted: bool = False
     ) -> list[TrialResult]:
         expected_ticks = len(plans) * self._subject.ticks if is_budgeted else 0
-        self._work.expect(sum(map(self._ticks, plans)) - expected_ticks)
+        self._work.expect(sum(map(self._subject.ticks_of, plans)) - expected_ticks)
         outcomes = self._outcomes(map(self._trial, plans), on_outcome)
         return [outcomes[plan] for plan in plans]
-
-    def _ticks(self, plan: Plan) -> int:
-        return self._subject.ticks_of(plan.length)
 
     def _trial(self, plan: Plan) -> Trial:
         subject, policy = self._subject, Policy(allow=self._allowed)
@@ -236,13 +235,17 @@ class PlanRunner:
         if plan.is_fault_free:
             own_ticks = None if plan.length == "own" else subject.ticks
             return Trial(scenario, plan, policy, Reference(own_ticks=own_ticks))
-        reference, digests = (
+        reference, policy = (
             self._reference(plan),
-            subject.longer_digests if subject.extends else (),
+            policy._replace(is_claim=subject.lengths.is_claim),
         )
         if plan.length == "own" and subject.extends:
-            policy = policy._replace(always_follows=subject.always_follows(plan))
+            always_follows = subject.lengths.always_follows(
+                is_lasting=not plan.ends, can_hide_state=can_hide_state(scenario)
+            )
+            policy = policy._replace(always_follows=always_follows)
             reference = reference._replace(longer=self._longer_runs(plan, scenario))
+        digests = subject.longer_digests if subject.extends else ()
         return Trial(scenario, plan, policy, reference, digests)
 
     def _reference(self, plan: Plan) -> Reference:
@@ -286,10 +289,10 @@ class PlanRunner:
         outcomes = {}
 
         def start(trial: Trial) -> Trial:
-            return trial._replace(meter=self._work.start_run(self._ticks(trial.plan)))
+            return trial._replace(meter=self._work.start_run(self._subject.ticks_of(trial.plan)))
 
         def finish(trial: Trial, run: JudgedRun) -> None:
-            self._work.end_run(trial.meter, self._ticks(trial.plan))
+            self._work.end_run(trial.meter, self._subject.ticks_of(trial.plan))
             outcomes[trial.plan] = trial.outcome(run)
             on_outcome(trial.plan, outcomes[trial.plan])
 

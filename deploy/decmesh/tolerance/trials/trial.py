@@ -1,6 +1,5 @@
 """One plan of a fault search as a case of the sweep runner, and its outcome."""
 
-from collections.abc import Iterator
 from functools import partial
 from typing import NamedTuple
 
@@ -9,12 +8,13 @@ import numpy as np
 from decmesh.evaluation.cases import RULES
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.judged_run import JudgedRun, Numbers, is_complete
-from decmesh.evaluation.policy import Length, Policy, Reference, needs
+from decmesh.evaluation.policy import Policy, Reference, Stage, stages
 from decmesh.evaluation.recovery import Checkpoints, checkpoints
 from decmesh.evaluation.stance import stance_load
 from decmesh.evaluation.totals import Energies, required_energies
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.rest import first_holder_motion_tick, first_motion_tick
+from decmesh.metrics.judging.durations import Length, motion_needs
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.requirements import parse_requirement
@@ -53,6 +53,8 @@ class TrialResult(NamedTuple):
     """In a fault-free run, samples of its state."""
     energies: Energies = {}  # noqa: RUF012 - a read-only mapping
     """In a fault-free run, the energies that requirements limit."""
+    tested_ticks: int = 0
+    """In a fault-free run, the end of the follow-up that a test would give it."""
     deviates: bool = False
     """Whether a run with faults ended away from the fault-free motion."""
     length: Length = "own"
@@ -117,40 +119,32 @@ class Trial(NamedTuple):
     def accepts(self, stored: JudgedRun) -> bool:
         """Return whether a result has all the longer runs that this policy needs."""
         self.outcome(stored)  # It raises for damaged numbers.
-        *_, (_, run, reference) = self._runs(stored)
-        longer = reference.longer
-        return longer is None or not needs(longer.length, run, self.policy, reference)
+        last = self._stages(stored)[-1]
+        return not (last.reference.longer and last.needs(last.reference.longer.length, self.policy))
 
     def outcome(self, judged: JudgedRun) -> TrialResult:
         """Return the first failure, or else the longest run that the motion has called for."""
-        outcome = None
-        for length, run, reference in self._runs(judged):
-            result = _result(length, run, run.problems(self.policy.allow, reference.known))
-            if outcome is None:
-                outcome = result
-            elif length == "extended" or outcome.deviates or result.failed:
+        found = self._stages(judged)
+        outcome, *longer = (_result(stage, self.policy) for stage in found)
+        for result in longer:
+            if result.failed or motion_needs(result.length, deviates=outcome.deviates):
                 outcome = result._replace(load=max(result.load, outcome.load))
-        assert outcome is not None
-        is_open = length != "follow-up" and needs("follow-up", run, self.policy, reference)
+        is_open = found[-1].length != "follow-up" and found[-1].needs("follow-up", self.policy)
         return outcome._replace(lacks_follow_up=is_open)
 
-    def _runs(self, run: JudgedRun) -> Iterator[tuple[Length, JudgedRun, Reference]]:
-        """Yield the runs that this policy needs. One that allowed more may have stored more."""
-        reference = self.reference
-        yield self.plan.length, run, reference
-        while (longer := reference.longer) and run.longer is not None:
-            if not needs(longer.length, run, self.policy, reference):
-                return
-            run, reference = run.longer, longer.reference
-            yield longer.length, run, reference
+    def _stages(self, judged: JudgedRun) -> list[Stage]:
+        """Return the runs that this policy needs. One that allowed more may have stored more."""
+        first = Stage(self.plan.length, judged, self.reference)
+        return stages(first, self.policy, lambda shorter, _longer: shorter.longer)
 
 
-def _result(length: Length, run: JudgedRun, problems: tuple[Reason, ...]) -> TrialResult:
+def _result(stage: Stage, policy: Policy) -> TrialResult:
+    run = stage.run
     result = TrialResult(
         run.complete,
-        problems,
+        stage.problems(policy),
         deviates=run.deviates,
-        length=length,
+        length=stage.length,
         elections=run.elections,
         failed_elections=run.failed_elections,
         **run.numbers,
@@ -182,6 +176,7 @@ def _numbers(plan: Plan, analysis: RunAnalysis) -> Numbers:
     }
     if plan.is_fault_free:
         numbers["motion"], numbers["energies"] = _motion(run), required_energies(analysis)
+        numbers["tested_ticks"] = analysis.followed_ticks(is_test=True)
         numbers["checkpoints"] = checkpoints(run) if complete else ()
     return numbers
 

@@ -11,6 +11,7 @@ from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.tolerance.plans.faults import Plan
 from decmesh.tolerance.trials.trial import Trial
+from tests.decmesh.tolerance.models import problems_of
 
 pytestmark = pytest.mark.slow
 
@@ -27,7 +28,7 @@ def test_the_first_correct_decision_after_the_end_decides(cut_s, value_ms):
     assert RunAnalysis(run).requirements[0].infinite
     (result,) = RunAnalysis(run, follow_up=FollowUpPolicy.GATE).requirements
     assert (result.value, result.met) == (value_ms, value_ms <= 250)
-    problems = Trial(scenario, Plan()).evaluate().problems(())
+    problems = problems_of(Trial(scenario, Plan()).evaluate())
     violations = [each.message for each in problems if each.kind is None]
     assert violations == ([] if result.met else [result.message])
 

@@ -9,6 +9,7 @@ import pytest
 
 from decmesh.evaluation import evaluate
 from decmesh.evaluation.cases import EVALUATIONS
+from decmesh.metrics.judging import durations
 from decmesh.metrics.posture import chatter, lost_posture
 from decmesh.recording.trajectory import Simulation, simulated
 from decmesh.scenario.load import load
@@ -48,8 +49,8 @@ def random_plans(subject, count):
 def test_shortcuts_keep_every_outcome(name, count, monkeypatch):
     if name == "biped":
         pytest.importorskip("mujoco")
-    monkeypatch.setattr(subjects, "TAIL_S", 0.4)
-    monkeypatch.setattr(subjects, "FOLLOW_UP_S", 0.3)
+    monkeypatch.setattr(durations, "TAIL_S", 0.4)
+    monkeypatch.setattr(durations, "FOLLOW_UP_S", 0.3)
     source = read_scenario(name)
     source.tree["run"]["duration_s"] = 1.207
     subject = subjects.Subject(source, 0.2)

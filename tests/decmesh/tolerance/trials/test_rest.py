@@ -3,7 +3,7 @@
 import pytest
 
 import decmesh
-from decmesh.tolerance.plans import subject
+from decmesh.metrics.judging import durations
 from decmesh.tolerance.views import result_text
 from decmesh.tolerance.views.junit import junit_cases
 
@@ -14,8 +14,8 @@ PUSH = {"at_s": 0.15, "do": "push", "segment": "trunk", "force_n": 5.0, "duratio
 
 @pytest.fixture(autouse=True)
 def short_runs(monkeypatch):
-    monkeypatch.setattr(subject, "TAIL_S", 0.1)
-    monkeypatch.setattr(subject, "FOLLOW_UP_S", 0.1)
+    monkeypatch.setattr(durations, "TAIL_S", 0.1)
+    monkeypatch.setattr(durations, "FOLLOW_UP_S", 0.1)
 
 
 def stress(folder, changes=None, **options):
