@@ -20,11 +20,17 @@ def test_a_short_run_does_not_hide_an_unstable_robot(changes, status, tmp_path: 
     assert test("paper", set=UNSTABLE | changes, out=tmp_path, workers=1).status == status
 
 
-def test_a_failure_that_only_the_claim_search_sees_is_reported_once(tmp_path: Path) -> None:
-    changes = UNSTABLE | {"run.duration_s": 0.2, "allow": SIGNS[1:], "tolerate.duplicate": "1%"}
+@pytest.mark.parametrize(
+    ("kind", "limit", "status"), [("duplicate", "1%", "pass"), ("cut", "21s", "fail")]
+)
+def test_only_a_longer_claim_sees_a_failure_after_the_follow_up(
+    kind, limit, status, tmp_path: Path
+) -> None:
+    """The ankle is off its reference from 18.6 s, which gives a warning 2 s later."""
+    changes = UNSTABLE | {"run.duration_s": 0.2, "allow": SIGNS[1:], f"tolerate.{kind}": limit}
     result = test("paper", set=changes, out=tmp_path, workers=1)
-    assert [check[2:4] for check in result.checks] == [("run", "pass"), ("duplicate=1%", "fail")]
-    assert repr(result).count("off its reference") == 1
+    assert [check[2:4] for check in result.checks] == [("run", "pass"), (f"{kind}={limit}", status)]
+    assert repr(result).count("off its reference") == (status == "fail")
 
 
 def test_a_fall_in_the_follow_up_cannot_be_allowed(tmp_path: Path) -> None:
