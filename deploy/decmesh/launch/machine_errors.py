@@ -15,6 +15,7 @@ out. Only another machine can show whether a missing file or package is the faul
 """
 
 import errno
+import re
 import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -29,6 +30,10 @@ from protocol.process.streams import one_line
 from protocol.robot.scenario import ScenarioError, UnfitMachineError
 
 FULL_DISK = errno.ENOSPC, errno.EDQUOT, errno.EFBIG
+FULL_DISK_TEXT = re.compile(
+    r"No space left on device|Disk quota exceeded|\d+ requested and \d+ written|disk is full"
+)
+"""Libraries such as NumPy and SQLite report a full disk in a message, without an error number."""
 EXHAUSTED = errno.EMFILE, errno.ENFILE, errno.EAGAIN, errno.ENOMEM
 CRASH_SIGNALS = signal.SIGSEGV, signal.SIGBUS, signal.SIGABRT, signal.SIGFPE, signal.SIGILL
 STORED_ERRORS = b"[Errno ", b"ImportError", b"ModuleNotFoundError", b"MemoryError"
@@ -135,13 +140,20 @@ def is_stored_error(line: bytes) -> bool:
     return any(text in line for text in STORED_ERRORS)
 
 
-def _disk_error(problem: str, cause: OSError) -> MachineError:
-    line = f"{problem} {cause.filename or 'a file'}: {cause.strerror}; free some disk space"
+def _disk_error(problem: str, cause: BaseException) -> MachineError:
+    file, reason = getattr(cause, "filename", None), getattr(cause, "strerror", None)
+    line = f"{problem} {file or 'a file'}: {reason or cause}; free some disk space"
     return MachineError(ExitCode.NO_OUTPUT, one_line(line))
 
 
-def _full_disk(error: BaseException) -> OSError | None:
-    return _system_error(error, FULL_DISK)
+def _full_disk(error: BaseException) -> BaseException | None:
+    return _system_error(error, FULL_DISK) or next(filter(_is_full_disk, _causes(error)), None)
+
+
+def _is_full_disk(error: BaseException) -> bool:
+    if isinstance(error, OSError) and error.errno in FULL_DISK:
+        return True
+    return any(isinstance(text, str) and FULL_DISK_TEXT.search(text) for text in error.args)
 
 
 def _system_error(error: BaseException, numbers: tuple[int, ...]) -> OSError | None:
@@ -157,11 +169,9 @@ def _causes(error: BaseException) -> list[BaseException]:
     return causes
 
 
-def _is_raised_by_hand(error: OSError) -> bool:
+def _is_raised_by_hand(error: BaseException) -> bool:
     """Return whether a `raise` statement made up an error, without a failed system call."""
-    origin = [
-        cause for cause in _causes(error) if getattr(cause, "errno", None) == error.errno
-    ].pop()
+    *_, origin = filter(_is_full_disk, _causes(error))
     trace = origin.__traceback__
     while trace is not None and trace.tb_next is not None:
         trace = trace.tb_next
