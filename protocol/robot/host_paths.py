@@ -25,5 +25,11 @@ def without_host_paths(scenario: Scenario) -> Scenario:
     return scenario if shared == rig else replace(scenario, rig=shared)
 
 
+def with_code_paths(recorded: Scenario, launched: Scenario) -> Scenario:
+    """Restore the paths of custom code, so that the command that recorded a run can repeat it."""
+    rig = replace(recorded.rig, sources=launched.rig.sources, firmware=launched.rig.firmware)
+    return replace(recorded, rig=rig)
+
+
 def _strip_folders(argument: str) -> str:
     return PurePath(argument).name if argument.startswith("/") else _FOLDER.sub(r"\1", argument)

@@ -62,6 +62,8 @@ class RunOutcome(NamedTuple):
     files: list[Path]
     stop: StoppedError | None = None
     """The stop that ended the run, to be raised once the result is printed."""
+    launched: Scenario | None = None
+    """The scenario with the paths on this machine, which its recording lacks."""
 
     def with_code(self, code: int) -> "RunOutcome":
         """Set the exit code. An error withdraws a pass, also in `summary.json` if possible."""
@@ -124,13 +126,13 @@ def run_and_record(
     if code == ExitCode.STOPPED and bar.tick >= SLOW_TO_SAVE_TICKS:
         log("stopping; saving the run so far (press Ctrl-C to skip this)")
     on_summary = None if code == ExitCode.STOPPED else on_summary
-    finished, files = _write_results(folder, bar.tick, gate, on_summary)
+    finished, files = _write_results(scenario, folder, bar.tick, gate, on_summary)
     if code == ExitCode.STOPPED:
         if finished is None:
             raise StoppedError
         stop = stop_type() if files else StoppedError()
         return RunOutcome(code, finished, files, stop).with_code(code)
-    return _outcome(code, finished, files, twin=twin)
+    return _outcome(code, finished, files, twin=twin)._replace(launched=scenario)
 
 
 def _outcome(
@@ -172,7 +174,7 @@ def _preload_analysis() -> None:
 
 
 def _summarise(
-    source: "RecordSource", recording: "Recording", gate: GateOptions
+    launched: Scenario, source: "RecordSource", recording: "Recording", gate: GateOptions
 ) -> "FinishedRun | None":
     """Judge a run, with a progress bar for the follow-up that this may simulate."""
     from decmesh.metrics.judging.durations import longest_test_ticks
@@ -185,12 +187,21 @@ def _summarise(
         metered(work.start_local_run(ticks)),
     ):
         return summarise_run(
-            source, recording, strict=gate.strict, allow=gate.allow, is_gate=is_gate
+            source,
+            recording,
+            strict=gate.strict,
+            allow=gate.allow,
+            is_gate=is_gate,
+            launched=launched,
         )
 
 
 def _write_results(
-    folder: Path, reached_tick: int, gate: GateOptions, on_summary: OnSummary | None
+    launched: Scenario,
+    folder: Path,
+    reached_tick: int,
+    gate: GateOptions,
+    on_summary: OnSummary | None,
 ) -> "tuple[FinishedRun | None, list[Path]]":
     """Analyse a run and write its files. A write failure is reported but not raised.
 
@@ -212,7 +223,7 @@ def _write_results(
             with results.background_replay(source) as replayed:
                 with tick_progress("summary", source.scenario, reached_tick) as on_tick:
                     recording = collect(source, on_tick=on_tick)
-                finished = _summarise(source, recording, gate)
+                finished = _summarise(launched, source, recording, gate)
                 if finished is not None:
                     if on_summary is not None:
                         on_summary(finished)

@@ -1,5 +1,6 @@
 """Prints the result and the files of a finished or stopped run, as text or JSON."""
 
+import os
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -22,6 +23,7 @@ from decmesh.failure import FailedError
 from decmesh.recording.files import MCAP
 from protocol.process.shell import quote_path
 from protocol.process.streams import OutputError
+from protocol.robot.scenario import Scenario
 
 if TYPE_CHECKING:
     from decmesh.metrics.results import FinishedRun
@@ -69,7 +71,8 @@ def run_and_print(
     _print_verdict(outcome, gate, as_json=as_json, verbose=verbose)
     if not as_json:
         if folder / MCAP in outcome.files and _can_explain(outcome.finished):
-            print(f"Find the decisive events with: decmesh explain {quote_path(folder)}")
+            arguments = quote_path(folder) + _controllers_option(outcome.launched)
+            print(f"Find the decisive events with: decmesh explain {arguments}")
         print_files(outcome.files)
     return outcome
 
@@ -84,6 +87,17 @@ def _can_explain(finished: "FinishedRun") -> bool:
     if finished.summary["status"] != Status.FAIL or not can_follow(run.scenario):
         return False
     return bool(schedule_of(run.events, run.scenario, run.end_tick).commands)
+
+
+def _controllers_option(launched: Scenario | None) -> str:
+    """Return the option with which a recording may execute the user's code again, if it has any."""
+    from decmesh.recording.replay.custom import SHIPPED
+
+    paths = (*launched.rig.sources.values(), *launched.rig.firmware.values()) if launched else ()
+    folders = {Path(path).absolute().parent for path in paths} - {SHIPPED}
+    if not folders:
+        return ""
+    return f" --controllers {quote_path(os.path.relpath(os.path.commonpath(folders)))}"
 
 
 def _with_report(outcome: RunOutcome, folder: Path, *, as_json: bool) -> RunOutcome:

@@ -41,6 +41,7 @@ from decmesh.metrics.summary import Summary, summary
 from decmesh.recording.arrays import Recording
 from decmesh.recording.trajectory import Trajectory
 from module_agent.assembly import SANDBOXED, CustomParts
+from protocol.robot.scenario import Scenario
 
 
 class RunAnalysis(RunMetrics):
@@ -56,11 +57,12 @@ class RunAnalysis(RunMetrics):
         custom: CustomParts = SANDBOXED,
         facts: dict[str, Any] | None = None,
         continued: Continued | None = None,
+        launched: Scenario | None = None,
     ) -> None:
         """Analyse a run. `strict`, `allow` and `facts` default to those of a recording.
 
         `custom` builds the controllers and election rules of the follow-up. `continued` replaces
-        its simulation.
+        its simulation. `launched` has the paths of custom code that a recording lacks.
         """
         super().__init__(run)
         self._facts = facts or (self.recording.facts if self.recording else {})
@@ -68,6 +70,7 @@ class RunAnalysis(RunMetrics):
         self.strict = self._stored.strict if strict is None else strict
         self.allow = self._stored.allow if allow is None else tuple(sorted(map(str, allow)))
         self._policy, self._custom, self._continued = follow_up, custom, continued
+        self._launched = launched
         self._follows_faults = follow_up is not FollowUpPolicy.REQUIREMENTS
         self._is_test = follow_up is FollowUpPolicy.TEST
         self._measures: dict[str, float | None] = {}
@@ -95,6 +98,7 @@ class RunAnalysis(RunMetrics):
             custom=self._custom,
             is_test=self._is_test,
             continued=self._continued,
+            launched=self._launched,
         )
 
     def followed_ticks(self, *, is_test: bool) -> int:

@@ -24,6 +24,7 @@ from decmesh.recording.replay.regenerated import regenerated_messages
 from decmesh.recording.source import RecordSource
 from decmesh.recording.trajectory import Trajectory
 from decmesh.recording.writing import write_recording
+from protocol.robot.scenario import Scenario
 
 FORKED_TICKS_MIN = 1000
 
@@ -63,16 +64,20 @@ def summarise_run(
     strict: bool | None = None,
     allow: Iterable[str] | None = None,
     is_gate: bool = False,
+    launched: Scenario | None = None,
 ) -> FinishedRun | None:
     """Judge and summarise a run; None if it ended during warm-up.
 
-    Custom code gets a follow-up only if `is_gate`. An MCAP file keeps the one that it has.
+    Custom code gets a follow-up only if `is_gate`, from the files that the `launched` scenario
+    names. An MCAP file keeps the follow-up that it has.
     """
     if not recording.trajectory.ticks:
         return None
     policy = FollowUpPolicy.GATE if is_gate else FollowUpPolicy.BUILT_IN
     policy = FollowUpPolicy.NEVER if source.mcap else policy
-    analysis = RunAnalysis(recording, follow_up=policy, strict=strict, allow=allow)
+    analysis = RunAnalysis(
+        recording, follow_up=policy, strict=strict, allow=allow, launched=launched
+    )
     return FinishedRun(source, analysis.judged_recording, analysis.summary)
 
 

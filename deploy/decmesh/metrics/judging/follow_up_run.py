@@ -26,7 +26,8 @@ from decmesh.recording.continuation import continuation
 from decmesh.recording.trajectory import Trajectory, simulated
 from module_agent.assembly import CustomParts
 from protocol.process.streams import one_line
-from protocol.robot.scenario import ConflictError, ScenarioError
+from protocol.robot.host_paths import with_code_paths
+from protocol.robot.scenario import ConflictError, Scenario, ScenarioError
 
 TIMEOUT_S_MIN, SLOWDOWN_MAX = 60.0, 10.0
 SAME_RAD = radians(0.1)
@@ -44,6 +45,7 @@ def simulate_follow_up(
     custom: CustomParts,
     is_test: bool,
     continued: Continued | None = None,
+    launched: Scenario | None = None,
 ) -> FollowUp:
     """Repeat a run that has the `known` warnings, and continue it to `ticks` in total.
 
@@ -51,12 +53,16 @@ def simulate_follow_up(
     Outside a test, a failure that the fault-free robot has too counts only if it is fatal.
     Custom code runs in a fork, so that it can neither print, hang nor end this process. It
     changes only copies of the files that the run has written.
-    With `continued`, which only a test has, nothing is simulated.
+    With `continued`, which only a test has, nothing is simulated. `launched` has the paths of the
+    custom code, which a recording lacks.
     """
     run = metrics.trajectory
 
     def longer_run() -> Trajectory:
-        return continued(ticks) if continued else simulated(continuation(run, facts, ticks), custom)
+        if continued:
+            return continued(ticks)
+        scenario = continuation(run, facts, ticks)
+        return simulated(with_code_paths(scenario, launched or scenario), custom)
 
     work = partial(_simulate, metrics, longer_run, known, custom, is_test=is_test)
     if continued or is_built_in(run.scenario):
