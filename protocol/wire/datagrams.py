@@ -16,6 +16,8 @@ has just answered a probe, and never abandons an attempt.
 from copy import deepcopy
 from typing import Any
 
+from protocol.wire.wiring import without_brackets
+
 LOCATORS = {"tcp": "udp/{}?rel=1;mixed_rel=1", "tls": "quic/{}?mixed_rel=1"}
 """The replacement for each stream protocol."""
 LEASE_MS = 1000
@@ -45,7 +47,7 @@ def with_datagrams(session: dict[str, Any], *, keeps_stream: bool) -> dict[str, 
     listen, connect = config["listen"], config["connect"]
     kept = listen["endpoints"] if keeps_stream else []
     listen["endpoints"] = [*kept, *map(_datagram_endpoint, listen["endpoints"])]
-    connect["endpoints"] = [*map(_datagram_endpoint, connect["endpoints"])]
+    connect["endpoints"] = [*map(_dialled_endpoint, connect["endpoints"])]
     unicast, link = config["transport"]["unicast"], config["transport"]["link"]
     unicast["lowlatency"] = False  # That mode has one link per peer and no datagrams.
     unicast["open_timeout"] = unicast["accept_timeout"] = HANDSHAKE_MS
@@ -68,13 +70,17 @@ def with_single_attempt(session: dict[str, Any], endpoint: str, source: str) -> 
     config = deepcopy(session)
     config["listen"]["endpoints"] = []
     config["connect"] = {
-        "endpoints": [f"{_datagram_endpoint(endpoint)}#bind={source}"],
+        "endpoints": [f"{_dialled_endpoint(endpoint)}#bind={source}"],
         "timeout_ms": 0,
         "exit_on_failure": True,
         "retry": {"period_init_ms": DAY_MS, "period_max_ms": DAY_MS},
     }
     config["transport"]["unicast"]["open_timeout"] = QUEUED_HANDSHAKE_MS
     return config
+
+
+def _dialled_endpoint(endpoint: str) -> str:
+    return _datagram_endpoint(without_brackets(endpoint))
 
 
 def _datagram_endpoint(endpoint: str) -> str:

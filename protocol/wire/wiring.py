@@ -56,7 +56,8 @@ class ProcessAddress(NamedTuple):
     @property
     def endpoint(self) -> str:
         """The Zenoh endpoint that peers connect to."""
-        return _endpoint(self.transport, self.host, self.port)
+        endpoint = _endpoint(self.transport, self.host, self.port)
+        return without_brackets(endpoint) if self.transport == "tls" else endpoint
 
     @property
     def listen_endpoint(self) -> str:
@@ -181,6 +182,14 @@ def set_runtime_threads() -> None:
     and one without `lowlatency`, such as a router's, can deadlock with it.
     """
     os.environ.setdefault("ZENOH_RUNTIME", RUNTIME_THREADS)
+
+
+def without_brackets(endpoint: str) -> str:
+    """Return the form of an endpoint that Zenoh can dial with TLS or QUIC.
+
+    It takes the host for the server's name, and rejects an IPv6 address in brackets as such.
+    """
+    return endpoint.replace("[", "").replace("]", "")
 
 
 def _endpoint(transport: str, host: str, port: int) -> str:

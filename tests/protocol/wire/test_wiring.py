@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from decmesh.scenario.load import load
+from protocol.robot.scenario import Security
 from protocol.robot.structure import in_line
 from protocol.wire.wiring import (
     Rig,
@@ -191,6 +192,11 @@ def test_each_process_can_have_its_own_address() -> None:
 def test_an_ipv6_address_needs_no_brackets() -> None:
     (endpoint,) = plant_session(Rig("robot", "fd00::1", 17700, 1))["listen"]["endpoints"]
     assert endpoint == "tcp/[fd00::1]:17700"
+
+
+@pytest.mark.parametrize("host", ["fd00::1", "[fd00::1]"])
+def test_tls_dials_an_ipv6_address_without_brackets(host):
+    assert Rig("robot", host, 17700, 1, security=Security.MTLS).endpoint(0) == "tls/fd00::1:17700"
 
 
 @pytest.mark.parametrize(("mode", "lease_ms"), [("lockstep", 3_600_000), ("realtime", 400)])
