@@ -25,7 +25,7 @@ class DatagramSessions:
 
     def __init__(self, listener: zenoh.Session) -> None:
         self._listener = listener
-        self._diallers: list[Dialler] = []
+        self._diallers: dict[int, Dialler] = {}
 
     def dial(self, loop: BoardRealtimeLoop, session_config: dict[str, Any]) -> None:
         """Start dialling. `session_config` has the board's credentials and transport settings."""
@@ -37,13 +37,13 @@ class DatagramSessions:
             if other < config.index
         ]
         for process, name, attach in [(0, "the plant", network.attach_plant), *peers]:
-            dialler = Dialler(
+            self._diallers[process] = Dialler(
                 rig.address(process),
                 partial(self._connect, session_config, rig.endpoint(process)),
                 partial(_hand_over, loop, attach),
                 partial(membership.log, f"{name} accepts no connection over UDP; retrying"),
             )
-            self._diallers.append(dialler)
+        membership.dial_error = lambda process: self._diallers[process].error
 
     def _connect(self, config: dict[str, Any], endpoint: str, source: str) -> zenoh.Session:
         attempt = with_single_attempt(config, endpoint, source) | {"id": str(self._listener.zid())}
@@ -51,7 +51,7 @@ class DatagramSessions:
 
     def close(self) -> None:
         """Close all sessions, but wait only until their data has left: a peer may have exited."""
-        closers: list[Callable[[], None]] = [dialler.close for dialler in self._diallers]
+        closers: list[Callable[[], None]] = [each.close for each in self._diallers.values()]
         closers.append(partial(close_session, self._listener))
         threads = [threading.Thread(target=close, name="closing", daemon=True) for close in closers]
         for thread in threads:

@@ -5,6 +5,7 @@ section 6). This probe leaves no state behind, so unlike a handshake it can be r
 an outage (`protocol.wire.datagrams`).
 """
 
+import re
 import socket
 import threading
 from collections.abc import Callable
@@ -12,8 +13,9 @@ from contextlib import suppress
 
 import zenoh
 
-from protocol.process.addresses import addresses
+from protocol.process.addresses import DialError, addresses, name_problem
 from protocol.process.connections import hold_udp_port
+from protocol.process.streams import one_line
 from protocol.wire.wiring import ProcessAddress
 
 PROBE_EVERY_S = 0.1
@@ -24,6 +26,9 @@ PROBE = (b"\xc0" + _RESERVED_VERSION + 2 * _CONNECTION_ID).ljust(1200, b"\0")
 """A long header with both connection IDs. A server may ignore a shorter packet."""
 BLOCKED_AFTER_S = 15.0
 """Longer than almost every handshake at 25 % loss, and well below QUIC's idle timeout."""
+NO_ANSWER = "no answer over UDP"
+_SOURCE_LINE = re.compile(r" at /\S+\.rs:\d+\.?")
+"""Zenoh appends the place in its own source to each error."""
 
 
 def is_listening(peer: ProcessAddress, probes: int = PROBES) -> bool:
@@ -63,6 +68,8 @@ class Dialler:
         self._session: zenoh.Session | None = None
         self._port: socket.socket | None = None
         """Keeps the session's source port bound, which stops Zenoh from redialling."""
+        self.error: DialError | None = DialError(NO_ANSWER)
+        """The reason why the last attempt has failed; None if it has succeeded."""
         self._closed = threading.Event()
         threading.Thread(target=self._run, name="dialler", daemon=True).start()
 
@@ -73,9 +80,15 @@ class Dialler:
 
     def _run(self) -> None:
         while not self._closed.is_set():
-            if is_listening(self._peer) and not self._closed.is_set():
-                with suppress(zenoh.ZError, OSError):
-                    _wait_until_lost(self._replace_session())
+            if not is_listening(self._peer):
+                self.error = DialError(name_problem(self._peer.host) or NO_ANSWER)
+            elif not self._closed.is_set():
+                try:
+                    session, self.error = self._replace_session(), None
+                    _wait_until_lost(session)
+                except (zenoh.ZError, OSError) as error:
+                    text = one_line(_SOURCE_LINE.sub("", str(error)))
+                    self.error = DialError(text, in_handshake=isinstance(error, zenoh.ZError))
             self._closed.wait(PROBE_EVERY_S)
 
     def _replace_session(self) -> zenoh.Session:

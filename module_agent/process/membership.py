@@ -7,6 +7,7 @@ the realtime loop wakes up by its own clock.
 import math
 import sys
 import time
+from collections.abc import Callable
 from typing import Protocol
 
 import zenoh
@@ -15,7 +16,7 @@ from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import EnrolmentClient, EnrolmentTimeoutError, FinishedError
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.process.network import END, MATCHING, REPLY, UNPLUG, BoardNetwork, Event
-from protocol.process.addresses import Reach, reach
+from protocol.process.addresses import DialError, Reach, dial_error, reach
 from protocol.process.credentials import handshake_problem, likely_cause
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.states import State, entered
@@ -35,6 +36,8 @@ VERDICT_WITHIN_S = 15.0
 """The plant probes a joint's holder before it rejects another board."""
 LOG_AFTER_S = 2.0
 """Shorter waits are not logged."""
+PROBE_EVERY_S = 3.0
+"""A probe of an unreachable host blocks the waiting board for a second."""
 
 
 class MemberLoop(Protocol):
@@ -100,6 +103,10 @@ class Membership:
         """Whether to log normal progress, which a launcher reports for its own boards."""
         self.unplugged = False
         """Whether the board has left the run and waits for a plug."""
+        self.dial_error: Callable[[int], DialError | None] = self._probe
+        """Returns the reason why a process that this board dials does not accept the connection."""
+        self._probes: dict[int, tuple[float, DialError | None, DialError | None]] = {}
+        """For each process, the time of its next probe, and the results of the last two."""
 
     @property
     def state(self) -> State:
@@ -208,17 +215,33 @@ class Membership:
         if self.board is None and self._plant_deadline_s == math.inf:
             line = f"waiting for the plant of rig {self.rig.name!r} at {self.rig.endpoint(0)}"
             line += " (over UDP on that port)" if self.rig.datagram else ""
-            cause = likely_cause(self.rig.security)
-            if cause is not None and not self.enrolment.sees_plant:
-                line += f"; if it is running and reachable, {cause}"
-            self.log(line)
+            self.log(line if self.enrolment.sees_plant else line + self._plant_obstacle())
         elif self.board is not None and not self.ticking and not self.unplugged:
             config = self.config
             joints = dict(zip(config.neighbour_joints, config.neighbours, strict=True))
             down = self.network.links_down()
             needed = [joint for joint in down if joints[joint] not in config.sockets]
-            others = ", ".join(needed) or "the other boards"
-            self.log(f"enrolled; waiting for {others}")
+            others = ", ".join(self._with_dial_error(joint, joints[joint]) for joint in needed)
+            self.log(f"enrolled; waiting for {others or 'the other boards'}")
+
+    def _plant_obstacle(self) -> str:
+        error, cause = self.dial_error(0), likely_cause(self.rig.security)
+        if error is None:
+            return "" if cause is None else f"; its port is open, so unless it is stopped, {cause}"
+        return f": {error.text}; {cause}" if cause and error.in_handshake else f": {error.text}"
+
+    def _with_dial_error(self, joint: str, board: int) -> str:
+        error = self.dial_error(1 + board) if board < self.config.index else None
+        return f"{joint} ({self.rig.endpoint(1 + board)}: {error.text})" if error else joint
+
+    def _probe(self, process: int) -> DialError | None:
+        """Zenoh dials a stream in the background and reports no error, so dial it here too."""
+        due_s, before, error = self._probes.get(process, (0.0, None, None))
+        if time.monotonic() >= due_s:
+            address = self.rig.address(process)
+            before, error = error, dial_error(address.host, address.port)
+            self._probes[process] = time.monotonic() + PROBE_EVERY_S, before, error
+        return error or before  # Zenoh may not have dialled a port that has only just opened.
 
     def _wait_longer_or_exit(self) -> None:
         """Keep waiting during a network outage. Raises `FinishedError` if the plant is gone."""

@@ -8,6 +8,7 @@ import re
 import socket
 from enum import Enum, auto
 from ipaddress import ip_address
+from typing import NamedTuple
 
 Address = tuple[socket.AddressFamily, tuple[str, int] | tuple[str, int, int, int]]
 """An address family and a socket address of that family with port 0."""
@@ -24,15 +25,36 @@ class Reach(Enum):
     UNREACHABLE = auto()
 
 
+class DialError(NamedTuple):
+    """The reason why an attempt to connect has failed."""
+
+    text: str
+    in_handshake: bool = False
+    """Whether the peer has answered. Only then can credentials be the cause."""
+
+
 def reach(host: str, port: int) -> Reach:
     """Probe a TCP port by connecting and disconnecting at once."""
+    error = _connection_error(host, port)
+    if error is None:
+        return Reach.OPEN
+    return Reach.CLOSED if isinstance(error, ConnectionRefusedError) else Reach.UNREACHABLE
+
+
+def dial_error(host: str, port: int) -> DialError | None:
+    """Probe a TCP port like `reach`, and return the system's reason if that fails."""
+    error = _connection_error(host, port)
+    if error is None:
+        return None
+    return DialError((getattr(error, "strerror", None) or str(error)).lower())
+
+
+def _connection_error(host: str, port: int) -> Exception | None:
     try:
         socket.create_connection((host.strip("[]"), port), CONNECT_TIMEOUT_S).close()
-    except ConnectionRefusedError:
-        return Reach.CLOSED
-    except (OSError, UnicodeError):
-        return Reach.UNREACHABLE
-    return Reach.OPEN
+    except (OSError, UnicodeError) as error:
+        return error
+    return None
 
 
 def addresses(host: str) -> list[Address]:

@@ -67,6 +67,8 @@ def test_processes_can_be_started_in_any_order(
     eventually(
         lambda: "hip: waiting for the plant of rig 'robot' at tcp/127.0.0.1:" in output_of(hip)
     )
+    eventually(lambda: "connection refused" in output_of(hip))
+    assert "secret" not in output_of(hip), "there is no plant that could have rejected it"
     plant = rig.plant("--spool", str(tmp_path / "run.spool"))
     eventually(lambda: "plant: waiting for ankle, knee" in output_of(plant))
     eventually(lambda: "hip: enrolled; waiting for knee" in output_of(hip))
