@@ -63,6 +63,8 @@ class StepBoard(Firmware):
         self._commanded = config
         """The configuration with the current reference and segment."""
         self._limits = frame_limits(config.bus, config.tick_s)
+        self._pads = config.bus is not None and config.bus.kind == "can-fd"
+        self.present_bits = present_bits(config)
         self._rejected: Counter[Reason] = Counter()
         self._first_tick = self._synced_tick = 0
         self._elects = False
@@ -160,11 +162,11 @@ class StepBoard(Firmware):
             self._receive_broadcast(order, inbox)
         else:
             self._deliver(self._without_bus() if order is None else order.frames, inbox)
-        if self.config.bus is not None:  # The sizes of classical CAN need no padding.
+        if self._pads:
             inbox = [UserFrame(identifier, padded_data(data), ns) for identifier, data, ns in inbox]
         present = 0
         for link, neighbour in enumerate(observation.neighbours):
-            present |= receivers[link].is_present(neighbour) << link
+            present |= receivers[link].is_present(neighbour) << self.present_bits[link]
         return StepInputs(
             self._commanded, tick, observation.readings, present, inbox, observation.roll
         )
@@ -246,6 +248,12 @@ class StepBoard(Firmware):
         for receiver in self.receivers:
             counted += receiver.rejected.get(reason, 0)
         return counted
+
+
+def present_bits(config: BoardConfig) -> list[int]:
+    """Return each link's bit in `present`. Spare links come last, so they move no other bit."""
+    ordered = sorted(config.neighbours, key=config.spare_neighbours.__contains__)
+    return [ordered.index(neighbour) for neighbour in config.neighbours]
 
 
 def possible_leaders(config: BoardConfig) -> Sequence[int]:

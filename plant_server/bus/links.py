@@ -2,6 +2,7 @@
 
 from typing import NamedTuple
 
+from plant_server.bus.lines import BusLine, bus_lines
 from plant_server.bus.scheduler import Link
 from protocol.robot.bus import BusSettings
 from protocol.robot.quorum import WORD_BITS
@@ -23,11 +24,13 @@ class BusLayout(NamedTuple):
     tick_s: float
     adjacency: Adjacency
     sizes: dict[Link, int]
-    """The frame size that each link's time slot holds, in order of priority."""
+    """The frame size that each link's time slot holds, by line and in order of priority."""
     user_frames: bool = False
     """Whether the bus carries the frames of step boards, which have no fixed size or priority."""
     roll: bool = False
     """Whether link frames can contain the trunk's roll."""
+    lines: tuple[BusLine, ...] = ()
+    """The groups of links that compete. `Transmission.line` is an index into it."""
 
 
 def bus_layout(scenario: Scenario) -> BusLayout | None:
@@ -35,10 +38,12 @@ def bus_layout(scenario: Scenario) -> BusLayout | None:
     if scenario.bus is None:
         return None
     spare = 0 if scenario.run.link_frame == "compact" else LONG_INTEGERS_BYTES
-    sizes = {link: size + spare for link, size in election_frame_sizes(scenario).items()}
+    frame_bytes = election_frame_sizes(scenario)
+    lines = bus_lines(scenario, frame_bytes)
+    sizes = {link: frame_bytes[link] + spare for line in lines for link in line.links}
     tick_s, roll = scenario.run.tick_s, scenario.measures_roll
     return BusLayout(
-        scenario.bus, tick_s, scenario.adjacency, sizes, scenario.has_step_boards, roll
+        scenario.bus, tick_s, scenario.adjacency, sizes, scenario.has_step_boards, roll, lines
     )
 
 

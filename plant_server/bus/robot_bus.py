@@ -161,7 +161,11 @@ class RobotBus:
         self.tick_ns = round(layout.tick_s * NS_PER_S)
         self._ready_ns = round(layout.settings.ready_s * NS_PER_S)
         self._scheduler = BusScheduler(
-            layout.settings, layout.sizes, tick_ns=self.tick_ns, start_ns=first_tick * self.tick_ns
+            layout.settings,
+            layout.sizes,
+            tick_ns=self.tick_ns,
+            start_ns=first_tick * self.tick_ns,
+            lines=[line.links for line in layout.lines],
         )
         self._link_indices = {
             link: layout.adjacency[link[0]].index(link[1]) for link in layout.sizes
@@ -169,13 +173,18 @@ class RobotBus:
         self._ends = dict.fromkeys(layout.sizes, (0, 0))
         """The incarnations between which each link's queued frames travel."""
         self._masks = dict.fromkeys(layout.sizes, 1)
-        lines = 1 if layout.settings.shared else max(len(layout.sizes), 1)
+        lines = len(layout.lines)
         self._busy_ns, self._free_ns = [0] * lines, [0] * lines
 
     @property
     def busy_ns(self) -> int:
         """Total busy time of the busiest line."""
-        return max(self._busy_ns)
+        return max(self._busy_ns, default=0)
+
+    @property
+    def line_busy_ns(self) -> tuple[int, ...]:
+        """Total busy time of each line."""
+        return tuple(self._busy_ns)
 
     @property
     def rules(self) -> BusRules:
@@ -291,4 +300,4 @@ class RobotBus:
             self._free_ns[line] = max(self._free_ns[line], stop_ns)
         for line, line_busy_ns in enumerate(busy_ns):
             self._busy_ns[line] += line_busy_ns
-        return max(busy_ns) / self.tick_ns
+        return max(busy_ns, default=0) / self.tick_ns

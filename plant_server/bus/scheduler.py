@@ -7,11 +7,14 @@
 Priority: whenever the line is free, the first link with a waiting frame sends one fragment, which
 is not interrupted. Background traffic consists of periodic 8-byte frames that precede all links.
 
-By identifier: as by priority, but the waiting user frame with the lowest identifier goes first.
+User frames: on CAN, the waiting frame with the lowest identifier goes first. A serial line sends
+them in the order of their queuing.
 
 Time slots: each link has a slot for its largest frame, used or not. The cycle starts when a tick's
 frames are ready and lasts a whole number of ticks, at least `every_ticks`. Background traffic has
 the last slot.
+
+Lines are independent of each other, and each has its own background traffic.
 
 Each link has a queue. When it overflows, the oldest frame that has not started is dropped.
 """
@@ -62,7 +65,7 @@ class Transmission(NamedTuple):
     """An interval in which a line is busy."""
 
     line: int
-    """0 on a shared bus; otherwise the index of the link."""
+    """Index into the lines of the bus."""
     start_ns: int
     end_ns: int
     frame: BusFrame | None
@@ -118,7 +121,10 @@ UserLineFrames = list[tuple[BusFrame, bool]]
 
 
 class BusScheduler:
-    """A bus with its queues. `links` gives each link's largest frame, highest priority first."""
+    """A bus with its queues. `links` gives each link's largest frame, highest priority first.
+
+    `lines` groups them in that order. By default they share one line, if the bus allows it.
+    """
 
     def __init__(
         self,
@@ -127,59 +133,40 @@ class BusScheduler:
         *,
         tick_ns: int,
         start_ns: int = 0,
-        by_identifier: bool = False,
+        lines: Iterable[Sequence[Link]] | None = None,
     ) -> None:
-        background = _starting_at(start_ns, background_frames(bus))
-        lines: list[_Arbiter]
-        if by_identifier:
-            lines = [_IdentifierArbiter(bus, 0, links, background)]
-        elif not bus.shared:
-            lines = [_Arbiter(bus, i, [link], background) for i, link in enumerate(links)]
-        elif bus.arbitration == "priority":
-            lines = [_Arbiter(bus, 0, links, background)]
-        else:
-            slots, background = time_slots(bus, links, tick_ns)
-            lines = [_Arbiter(bus, 0, [link], slot=slot) for link, slot in slots.items()]
-            lines.append(_Arbiter(bus, 0, [], _starting_at(start_ns, background)))
-        self._lines = lines
-        self._line_of = {link: line for line in lines for link in line.queues}
+        if lines is None:
+            lines = [[link] for link in links] if bus.is_full_duplex else [list(links)]
+        self._arbiters: list[_Arbiter] = []
+        for index, line in enumerate(lines):
+            sizes = {link: links[link] for link in line}
+            self._arbiters += _arbiters(bus, index, sizes, tick_ns, start_ns)
+        self._arbiter_of = {link: each for each in self._arbiters for link in each.queues}
 
     def submit(self, frame: BusFrame) -> None:
         """Add a frame. Ready times must not decrease, nor precede the last `run_until`."""
-        self._line_of[frame.sender, frame.receiver].upcoming.append(frame)
+        self._arbiter_of[frame.sender, frame.receiver].upcoming.append(frame)
 
     def run_until(self, time_ns: int) -> BusProgress:
         """Advance to a time. Frames that end exactly then have arrived."""
         progress = BusProgress([], [])
-        for line in self._lines:
-            line.run_until(time_ns, progress)
+        for arbiter in self._arbiters:
+            arbiter.run_until(time_ns, progress)
         return progress
 
     def discard(self, link: Link, ready_before_ns: int = NEVER_NS) -> list[BusFrame]:
         """Remove and return a link's queued frames. A fragment that has started still ends."""
-        return self._line_of[link].discard(link, ready_before_ns)
+        return self._arbiter_of[link].discard(link, ready_before_ns)
 
     def export_state(self) -> tuple[list[ArbiterState], list[QueuedFrame]]:
         """Return the arbiters, and `QUEUE_PLACES` entries per link. All frames must be ready."""
         queues: list[QueuedFrame] = []
-        return [line.export_state(queues) for line in self._lines], queues
+        return [arbiter.export_state(queues) for arbiter in self._arbiters], queues
 
     def import_state(self, arbiters: Sequence[ArbiterState], queues: Sequence[QueuedFrame]) -> None:
         """Continue from an exported state that the native tick loop has advanced."""
-        for line, state in zip(self._lines, arbiters, strict=True):
-            line.import_state(state, queues)
-
-    def export_user_state(self) -> tuple[ArbiterState, UserLineFrames]:
-        """Return the times and frames of the only line of a bus that arbitrates by identifier."""
-        (line,) = self._lines
-        assert isinstance(line, _IdentifierArbiter)
-        return line.export_user_state()
-
-    def import_user_state(self, state: ArbiterState, frames: UserLineFrames) -> None:
-        """Continue from a result of `export_user_state` that the native tick loop has advanced."""
-        (line,) = self._lines
-        assert isinstance(line, _IdentifierArbiter)
-        line.import_user_state(state, frames)
+        for arbiter, state in zip(self._arbiters, arbiters, strict=True):
+            arbiter.import_state(state, queues)
 
 
 def schedule(
@@ -218,6 +205,17 @@ def time_slots(
         start_ns += length_ns
     rest_ns = int(bus.background_load * cycle_ns)
     return slots, PeriodicInterval(start_ns, cycle_ns, rest_ns) if rest_ns else None
+
+
+def _arbiters(
+    bus: BusSettings, index: int, links: Mapping[Link, int], tick_ns: int, start_ns: int
+) -> list["_Arbiter"]:
+    """Return the arbiter of a line with priorities, or one for each of its time slots."""
+    if bus.arbitration == "priority":
+        return [_Arbiter(bus, index, links, _starting_at(start_ns, background_frames(bus)))]
+    slots, background = time_slots(bus, links, tick_ns)
+    arbiters = [_Arbiter(bus, index, [link], slot=slot) for link, slot in slots.items()]
+    return [*arbiters, _Arbiter(bus, index, [], _starting_at(start_ns, background))]
 
 
 def _starting_at(time_ns: int, interval: PeriodicInterval | None) -> PeriodicInterval | None:
@@ -377,19 +375,27 @@ class _Arbiter:
         return next(link for link, queue in self.queues.items() if queue), 0
 
 
-class _IdentifierArbiter(_Arbiter):
-    """Boards whose user frames compete by identifier, and then by age."""
+class UserArbiter(_Arbiter):
+    """One line whose boards send user frames. Each has the queue `(board, BROADCAST)`."""
+
+    def __init__(self, bus: BusSettings, index: int, boards: Iterable[int], start_ns: int) -> None:
+        background = _starting_at(start_ns, background_frames(bus))
+        super().__init__(bus, index, [(board, BROADCAST) for board in boards], background)
+        self._by_identifier = bus.is_can
 
     def export_user_state(self) -> tuple[ArbiterState, UserLineFrames]:
+        """Return the times and the frames between two ticks."""
         frames = [(frame, False) for queue in self.queues.values() for frame in queue]
         if self._ending is not None:
             frames.append((self._ending.frame, True))
         background = self._background or PeriodicInterval(0, 0, 0)
         period_ns = min(background.period_ns, EXPORTED_NEVER_NS)
         times = self._now_ns, self._free_ns, min(self._background_ns, EXPORTED_NEVER_NS)
-        return ArbiterState(0, 0, 0, period_ns, background.length_ns, 0, 0, 0, *times), frames
+        state = ArbiterState(self._index, 0, 0, period_ns, background.length_ns, 0, 0, 0, *times)
+        return state, frames
 
     def import_user_state(self, state: ArbiterState, frames: UserLineFrames) -> None:
+        """Continue from an exported state that the native tick loop has advanced."""
         self._now_ns, self._free_ns = state.now_ns, state.free_ns
         self._background_ns, self._ending = state.background_ns, None
         for queue in self.queues.values():
@@ -406,7 +412,7 @@ class _IdentifierArbiter(_Arbiter):
         for link, queue in self.queues.items():
             for position, frame in enumerate(queue) if queue else ():
                 assert frame.user is not None
-                entry = frame.user.identifier, frame.ready_ns, link, position
+                entry = frame.user.identifier * self._by_identifier, frame.ready_ns, link, position
                 if best is None or entry < best:
                     best = entry
         assert best is not None

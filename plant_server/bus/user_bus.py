@@ -1,15 +1,16 @@
-"""The CAN bus of a robot with step boards, tick by tick (S32).
+"""The bus of a robot with step boards, tick by tick (S32).
 
-Rule 1: a user frame is queued at its own time and transmitted once, whatever the number of
-        neighbours. Of all waiting frames, that with the lowest identifier goes first.
-Rule 2: each board has one queue. It is emptied when the board leaves or is replaced.
+Rule 1: a user frame is queued at its own time, and transmitted once on each line of its sender.
+        A board receives the frames of all its lines in the order of their arrival.
+Rule 2: each board has a port with one queue on each of its lines. The queues are emptied when the
+        board leaves or is replaced.
 Rule 3: a frame counts for the link to each neighbour that is present from its queuing to its
         arrival. The frames of one tick have one status, and are delivered only if all of them are.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
-from operator import attrgetter
+from dataclasses import dataclass, field
+from operator import attrgetter, itemgetter
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -17,11 +18,22 @@ from msgspec.structs import replace
 from plant_server.bus.broadcast import Arrival
 from plant_server.bus.links import BusLayout
 from plant_server.bus.robot_bus import BusStatus, BusTick, LineState, LinkTally, RobotBus
-from plant_server.bus.scheduler import BROADCAST, ArbiterState, BusFrame, BusScheduler, Link
-from protocol.robot.bus import AGE_TICKS_MAX, FrameOrder
+from plant_server.bus.scheduler import (
+    BROADCAST,
+    NEVER_NS,
+    ArbiterState,
+    BusFrame,
+    BusProgress,
+    Link,
+    Transmission,
+    UserArbiter,
+)
+from protocol.robot.bus import AGE_TICKS_MAX, BusSettings, FrameOrder
 from protocol.wire.frames import TorqueFrame
-from protocol.wire.user_frames import SENT_MAX, USER_DATA_BYTES_MAX, UserFrame, frame_limits
+from protocol.wire.user_frames import SENT_MAX, UserFrame, frame_limits
 
+SERIAL_FIELD_BYTES = 4
+"""A 16-bit identifier and a 16-bit checksum, which only a CAN controller adds by itself."""
 Settled = dict[tuple[Link, int], BusStatus]
 _ready_ns = attrgetter("ready_ns")
 
@@ -31,9 +43,23 @@ def bus_of(layout: BusLayout, *, first_tick: int = 0) -> RobotBus:
     return (UserBus if layout.user_frames else RobotBus)(layout, first_tick=first_tick)
 
 
-PendingFrame = tuple[BusFrame, int, bool, bool]
-"""A frame that has not arrived, a mask of the neighbours that it counts for, whether another frame
-of its tick was dropped, and whether it is on the line."""
+def line_settings(bus: BusSettings) -> BusSettings:
+    """Return the settings with which a line queues and transmits user frames."""
+    header_bytes = bus.header_bytes + (0 if bus.is_can else SERIAL_FIELD_BYTES)
+    return replace(bus, queue_frames=SENT_MAX, header_bytes=header_bytes)
+
+
+class PendingFrame(NamedTuple):
+    """A frame that has not arrived on one line."""
+
+    line: int
+    routes: int
+    """A mask of the sender's neighbours that it counts for."""
+    batch_dropped: bool
+    """Whether another frame of its tick was dropped."""
+    is_ending: bool
+    """Whether it is being transmitted."""
+    frame: BusFrame
 
 
 class UserBusState(NamedTuple):
@@ -41,11 +67,12 @@ class UserBusState(NamedTuple):
 
     senders: dict[int, LinkTally]
     tallies: dict[Link, LinkTally]
-    arbiter: ArbiterState
+    arbiters: list[ArbiterState]
     lines: list[LineState]
     pending: list[PendingFrame]
     delivered: list[bytes]
     """The entries of each board's next `FrameOrder`."""
+    arrivals: list[Arrival]
 
 
 @dataclass(slots=True)
@@ -62,11 +89,28 @@ class _Route:
 
 @dataclass(slots=True)
 class _Batch:
-    """The frames that one board sent in one tick."""
+    """The frames that one board sent on one line in one tick."""
 
     routes: list[_Route]
     unsettled: int
     status: BusStatus = BusStatus.DELIVERED
+
+
+@dataclass(slots=True)
+class _Port:
+    """The connection of a board to one line."""
+
+    board: int
+    arbiter: UserArbiter
+    routes: list[_Route] = field(default_factory=list)
+    open_routes: list[_Route] = field(default_factory=list)
+    """The routes to the neighbours that are present."""
+    batches: dict[int, _Batch] = field(default_factory=dict)
+    """The unsettled batches, by tick."""
+
+    def discard(self, ready_before_ns: int = NEVER_NS) -> list[BusFrame]:
+        """Remove and return the queued frames."""
+        return self.arbiter.discard((self.board, BROADCAST), ready_before_ns)
 
 
 class UserBus(RobotBus):
@@ -76,23 +120,19 @@ class UserBus(RobotBus):
         super().__init__(layout, first_tick=first_tick)
         boards = range(len(layout.adjacency))
         self.senders = {board: LinkTally() for board in boards}
-        self._scheduler = BusScheduler(
-            replace(layout.settings, queue_frames=SENT_MAX),
-            {(board, BROADCAST): USER_DATA_BYTES_MAX for board in boards},
-            tick_ns=self.tick_ns,
-            start_ns=first_tick * self.tick_ns,
-            by_identifier=True,
-        )
+        self._arbiters: list[UserArbiter] = []
+        self._ports: list[dict[int, _Port]] = []
+        """By line and board."""
+        settings, start_ns = line_settings(layout.settings), first_tick * self.tick_ns
+        for index, line in enumerate(layout.lines):
+            self._arbiters.append(arbiter := UserArbiter(settings, index, line.senders, start_ns))
+            self._ports.append(ports := {board: _Port(board, arbiter) for board in line.senders})
+            for link in line.links:
+                route = _Route(link, self._link_indices[link[1], link[0]], self.tallies[link])
+                ports[link[0]].routes.append(route)
+        self._all_ports = [port for ports in self._ports for port in ports.values()]
         self._limits = frame_limits(layout.settings, layout.tick_s)
         self._incarnations = [0 for _ in boards]
-        self._batches: list[dict[int, _Batch]] = [{} for _ in boards]
-        """Each board's unsettled batches, by tick."""
-        self._routes = [
-            _Route(link, self._link_indices[link[1], link[0]], tally)
-            for link, tally in self.tallies.items()
-        ]
-        self._open_routes: list[list[_Route]] = [[] for _ in boards]
-        """Each board's routes to the neighbours that are present."""
         self._delivered = [b""] * len(boards)
         self.arrivals: list[Arrival] = []
         """The frames that left the bus in the last tick, in order."""
@@ -111,118 +151,137 @@ class UserBus(RobotBus):
 
     def export_user_state(self) -> UserBusState:
         """Return the state, which is valid until the next tick."""
-        arbiter, frames = self._scheduler.export_user_state()
-        pending = []
-        for frame, is_ending in frames:
-            batch = self._batches[frame.sender][frame.ready_ns // self.tick_ns]
-            mask = sum(1 << self._link_indices[route.link] for route in batch.routes)
-            pending.append((frame, mask, batch.status is BusStatus.DROPPED, is_ending))
+        arbiters, pending = [], []
+        for line, arbiter in enumerate(self._arbiters):
+            state, frames = arbiter.export_user_state()
+            arbiters.append(state)
+            for frame, is_ending in frames:
+                batch = self._ports[line][frame.sender].batches[frame.ready_ns // self.tick_ns]
+                mask = sum(1 << self._link_indices[route.link] for route in batch.routes)
+                dropped = batch.status is BusStatus.DROPPED
+                pending.append(PendingFrame(line, mask, dropped, is_ending, frame))
         lines = [*map(LineState, self._busy_ns, self._free_ns)]
-        return UserBusState(self.senders, self.tallies, arbiter, lines, pending, self._delivered)
+        return UserBusState(
+            self.senders, self.tallies, arbiters, lines, pending, self._delivered, self.arrivals
+        )
 
     def import_user_state(self, state: UserBusState, ticks: int) -> None:
         """Continue from an exported state that the native tick loop has advanced by `ticks`."""
         self.ticks += ticks
         self.senders.update(state.senders)
-        for route in self._routes:
-            route.tally = self.tallies[route.link] = state.tallies[route.link]
+        for port in self._all_ports:
+            port.batches.clear()
+            for route in port.routes:
+                route.tally = self.tallies[route.link] = state.tallies[route.link]
         self._busy_ns = [line.busy_ns for line in state.lines]
         self._free_ns = [line.free_ns for line in state.lines]
-        self._delivered = state.delivered
-        frames = [(frame, is_ending) for frame, _, _, is_ending in state.pending]
-        self._scheduler.import_user_state(state.arbiter, frames)
-        self._import_batches(state.pending)
+        self._delivered, self.arrivals = state.delivered, state.arrivals
+        for line, arbiter in enumerate(self._arbiters):
+            frames = [(each.frame, each.is_ending) for each in state.pending if each.line == line]
+            arbiter.import_user_state(state.arbiters[line], frames)
+        for pending in state.pending:
+            self._import_batch(pending)
 
     def step(self, tick: int, answers: Sequence[TorqueFrame | None]) -> BusTick:
         """Queue a tick's frames and advance to its end. Raises ValueError if one is invalid."""
         settled: Settled = {}
-        self._delivered = [b""] * len(answers)
         for board, answer in enumerate(answers):
             if (incarnation := answer.incarnation if answer else 0) != self._incarnations[board]:
                 self._replace(board, incarnation, settled)
-        frames: list[BusFrame] = []
-        for board, answer in enumerate(answers):
-            if answer is not None:
-                frames += self._queue(board, tick, answer.frames, settled)
-        frames.sort(key=_ready_ns)
-        for frame in frames:
-            self._scheduler.submit(frame)
+        sent = {i: self._bus_frames(i, tick, one.frames) for i, one in enumerate(answers) if one}
         end_ns = (tick + 1) * self.tick_ns
-        deliveries, transmissions = self._scheduler.run_until(end_ns)
-        self.arrivals = [
-            (frame.sender, frame.ready_ns // self.tick_ns, frame.place)
-            for frame, arrived_ns in deliveries
-            if arrived_ns is not None
-        ]
-        for frame, arrived_ns in deliveries:
-            self._settle(frame, arrived_ns, tick, settled)
-        expired_ns = end_ns - (AGE_TICKS_MAX - 1) * self.tick_ns
-        for board, batches in enumerate(self._batches):
-            for frame in self._scheduler.discard((board, BROADCAST), expired_ns) if batches else ():
-                self._settle(frame, None, tick, settled)
-        for route in self._routes:
-            sender, receiver = route.link
-            waits = self._batches[sender] and self._incarnations[receiver]
-            route.tally.count_gap(is_gap=route.arrival_tick != tick and bool(waits))
+        transmissions: list[Transmission] = []
+        arrived: list[tuple[int, int, BusFrame]] = []
+        for line, (arbiter, ports) in enumerate(zip(self._arbiters, self._ports, strict=True)):
+            frames: list[BusFrame] = []
+            for board, port in ports.items():
+                if board in sent:
+                    self._queue(port, tick, len(sent[board]), settled)
+                    frames += sent[board]
+            arbiter.upcoming += sorted(frames, key=_ready_ns)
+            arbiter.run_until(end_ns, progress := BusProgress([], transmissions))
+            for frame, arrived_ns in progress.deliveries:
+                if arrived_ns is None:
+                    self._settle(ports[frame.sender], frame, None, tick, settled)
+                else:
+                    arrived.append((arrived_ns, line, frame))
+        self._deliver(sorted(arrived, key=itemgetter(0)), tick, settled)
+        for port in self._all_ports:
+            self._end_tick(port, tick, settled)
         return self._finish(settled, transmissions, end_ns)
 
-    def _import_batches(self, pending: Sequence[PendingFrame]) -> None:
-        for batches in self._batches:
-            batches.clear()
-        for frame, mask, dropped, _ in pending:
-            batches, tick = self._batches[frame.sender], frame.ready_ns // self.tick_ns
-            if tick not in batches:
-                routes = self._open_routes[frame.sender]
-                routes = [route for route in routes if mask >> self._link_indices[route.link] & 1]
-                status = BusStatus.DROPPED if dropped else BusStatus.DELIVERED
-                batches[tick] = _Batch(routes, 0, status)
-            batches[tick].unsettled += 1
+    def _deliver(
+        self, arrived: list[tuple[int, int, BusFrame]], tick: int, settled: Settled
+    ) -> None:
+        """List the frames that have arrived, each with its time and line, for the next tick."""
+        self._delivered, self.arrivals = [b""] * len(self._delivered), []
+        for arrived_ns, line, frame in arrived:
+            self.arrivals.append((frame.sender, frame.ready_ns // self.tick_ns, frame.place, line))
+            self._settle(self._ports[line][frame.sender], frame, arrived_ns, tick, settled)
+
+    def _end_tick(self, port: _Port, tick: int, settled: Settled) -> None:
+        """Drop the frames that have timed out, and count the gaps of the routes."""
+        expired_ns = (tick + 2 - AGE_TICKS_MAX) * self.tick_ns
+        for frame in port.discard(expired_ns) if port.batches else ():
+            self._settle(port, frame, None, tick, settled)
+        for route in port.routes:
+            waits = port.batches and self._incarnations[route.link[1]]
+            route.tally.count_gap(is_gap=route.arrival_tick != tick and bool(waits))
+
+    def _import_batch(self, pending: PendingFrame) -> None:
+        line, mask, dropped, _, frame = pending
+        port, tick = self._ports[line][frame.sender], frame.ready_ns // self.tick_ns
+        if tick not in port.batches:
+            routes = [each for each in port.routes if mask >> self._link_indices[each.link] & 1]
+            status = BusStatus.DROPPED if dropped else BusStatus.DELIVERED
+            port.batches[tick] = _Batch(routes, 0, status)
+        port.batches[tick].unsettled += 1
 
     def _replace(self, board: int, incarnation: int, settled: Settled) -> None:
         """Abandon the frames from and to a board that has left, joined or was replaced."""
         self._incarnations[board] = incarnation
-        self._scheduler.discard((board, BROADCAST))
-        for sender in (board, *self.layout.adjacency[board]):
-            self._open_routes[sender] = [
-                route
-                for route in self._routes
-                if route.link[0] == sender and self._incarnations[route.link[1]]
-            ]
-            for tick, batch in self._batches[sender].items():
+        for port in self._all_ports:
+            port.open_routes = [each for each in port.routes if self._incarnations[each.link[1]]]
+            for tick, batch in port.batches.items():
                 closed = [route.link for route in batch.routes if board in route.link]
                 settled |= {(link, tick): BusStatus.ABANDONED for link in closed}
                 batch.routes = [route for route in batch.routes if route.link not in closed]
-        self._batches[board].clear()
+            if port.board == board:
+                port.discard()
+                port.batches.clear()
 
-    def _queue(
-        self, board: int, tick: int, frames: Sequence[UserFrame], settled: Settled
-    ) -> list[BusFrame]:
-        """Count a board's new frames and return them for the scheduler."""
-        routes, queued = self._open_routes[board], []
-        if not frames:
-            settled |= {(route.link, tick): BusStatus.DELIVERED for route in routes}
-            return []
+    def _bus_frames(self, board: int, tick: int, frames: Sequence[UserFrame]) -> list[BusFrame]:
+        """Validate a board's new frames and return them for the arbiters."""
+        queued = []
         for place, frame in enumerate(frames):
             if problem := self._limits.problem(frame):
                 raise ValueError(problem)
             ready_ns = tick * self.tick_ns + frame.queued_ns
             queued.append(BusFrame(board, BROADCAST, len(frame.data), ready_ns, frame, place))
-        self._batches[board][tick] = _Batch(routes, len(frames))
-        self.senders[board].sent += len(frames)
-        for route in routes:
-            route.tally.sent += len(frames)
         return queued
 
-    def _settle(self, frame: BusFrame, arrived_ns: int | None, tick: int, settled: Settled) -> None:
-        sender, sent_tick = frame.sender, frame.ready_ns // self.tick_ns
-        batch, age = self._batches[sender][sent_tick], tick - sent_tick
+    def _queue(self, port: _Port, tick: int, count: int, settled: Settled) -> None:
+        """Count the new frames of a port."""
+        if not count:
+            settled |= {(route.link, tick): BusStatus.DELIVERED for route in port.open_routes}
+            return
+        port.batches[tick] = _Batch(port.open_routes, count)
+        self.senders[port.board].sent += count
+        for route in port.open_routes:
+            route.tally.sent += count
+
+    def _settle(
+        self, port: _Port, frame: BusFrame, arrived_ns: int | None, tick: int, settled: Settled
+    ) -> None:
+        sent_tick = frame.ready_ns // self.tick_ns
+        batch, age = port.batches[sent_tick], tick - sent_tick
         delay_ns = None if arrived_ns is None else arrived_ns - frame.ready_ns
-        self.senders[sender].settle(delay_ns, age)
+        self.senders[port.board].settle(delay_ns, age)
         batch.unsettled -= 1
         if delay_ns is None:
             batch.status = BusStatus.DROPPED
         if not batch.unsettled:
-            del self._batches[sender][sent_tick]
+            del port.batches[sent_tick]
         for route in batch.routes:
             route.tally.settle(delay_ns, age)
             if delay_ns is not None:

@@ -23,7 +23,7 @@ from typing import assert_never
 from plant_server.body.articulated import chain_of
 from plant_server.body.disturbances import Disturbances
 from plant_server.body.platform import Platform
-from plant_server.bus.broadcast import Broadcast
+from plant_server.bus.broadcast import Broadcast, passed_boards
 from plant_server.bus.user_bus import UserBus, bus_of
 from plant_server.hardware.actuators import Actuators
 from plant_server.hardware.sensors import Sensors
@@ -131,17 +131,19 @@ class Plant:
         self.next_command_tick = self.tick
         """The first tick that can still execute a command: `tick`, until `begin` is called."""
         self._ticks = config.run.ticks
-        broadcasts = config.bus is not None and config.bus.settings.broadcast
+        lines = config.bus.lines if config.bus is not None and config.bus.settings.broadcast else ()
         self.roster = Roster(
             config.adjacency,
             config.initial_link_faults,
             config.references_rad,
             config.segment_specs,
             legs := () if config.body is None else LEGS,
-            passes_absent=broadcasts,
+            passes_absent=passed_boards(lines),
         )
         links, seed = self.roster.links, config.run.seed
-        self._broadcast = Broadcast(config.adjacency, links, seed=seed) if broadcasts else None
+        self._broadcast = (
+            Broadcast(config.adjacency, links, seed=seed, lines=lines) if lines else None
+        )
         self.bus = None if config.bus is None else bus_of(config.bus)
         self.link_stack = LinkStack(config.adjacency, config.initial_link_actions)
         self.command_queue = CommandQueue(

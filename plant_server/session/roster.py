@@ -38,7 +38,7 @@ class Roster:
         segments: Sequence[Segment],
         legs: Sequence[range] = (),
         *,
-        passes_absent: bool = False,
+        passes_absent: frozenset[int] = frozenset(),
     ) -> None:
         self.adjacency = adjacency
         """Neighbour indices of each board."""
@@ -46,7 +46,7 @@ class Roster:
         self._legs = legs or [range(size)]
         """The boards that elect among themselves."""
         self._passes_absent = passes_absent
-        """Whether frames pass a joint without a board, as on a bus with broadcast."""
+        """The joints that frames pass even without a board, as on a bus with broadcast."""
         self.incarnations = [0] * size
         """The incarnation that drives each joint; 0 if there is none."""
         self.completed_ticks = [NO_TICK] * size
@@ -156,7 +156,7 @@ class Roster:
 
     def _find_sides(self, leg: range) -> list[list[int]]:
         sides: list[list[int]] = []
-        unvisited = {board for board in leg if self._passes_absent or self.present(board)}
+        unvisited = {board for board in leg if board in self._passes_absent or self.present(board)}
         while unvisited:
             side, reached = [], [min(unvisited)]
             unvisited.remove(reached[0])

@@ -10,6 +10,7 @@ from protocol.robot.added_keys import ADDED
 
 BusKind = Literal["can", "can-fd", "rs485", "uart"]
 Arbitration = Literal["priority", "slots"]
+BusScope = Literal["robot", "limb", "cable"]
 StuffBits = Literal["worst-case", "none"]
 
 BIT_RATE_MIN, BIT_RATE_MAX = 9600, 25_000_000
@@ -49,7 +50,9 @@ class BusSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     ready_s: Annotated[float, Meta(ge=0.0, le=1.0)] = 0.0
     """Time from the start of a tick until its frames are queued."""
     broadcast: Annotated[bool, ADDED] = False
-    """Whether a step board's frames reach all boards instead of only its neighbours."""
+    """Whether a step board's frames reach all boards of its lines, not only its neighbours."""
+    per: Annotated[BusScope | None, ADDED] = None
+    """The part of the body whose cables share a line; None: the default, see `scope`."""
 
     @property
     def is_can(self) -> bool:
@@ -57,9 +60,19 @@ class BusSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
         return self.kind in ("can", "can-fd")
 
     @property
+    def is_full_duplex(self) -> bool:
+        """Whether a cable has a line for each direction, which therefore has only one sender."""
+        return self.kind == "uart"
+
+    @property
+    def scope(self) -> BusScope:
+        """The part of the body whose cables share a line."""
+        return self.per or ("cable" if self.is_full_duplex else "robot")
+
+    @property
     def shared(self) -> bool:
-        """Whether all links share one line. A UART has a line per link and direction."""
-        return self.kind != "uart"
+        """Whether all links of the body share one line."""
+        return self.scope == "robot"
 
     @property
     def title(self) -> str:
@@ -165,12 +178,21 @@ def bus_conflicts(bus: BusSettings, tick_s: float) -> Iterator[str]:
         yield f"bus.data_bit_rate: {bus.data_bit_rate} must be at least bit_rate {bus.bit_rate}"
     if bus.kind == "rs485" and bus.arbitration != "slots":
         yield "bus.arbitration: rs485 cannot arbitrate by priority; use slots"
-    if bus.kind == "uart" and bus.arbitration == "slots":
-        yield "bus.arbitration: a uart line has one sender and needs no slots; remove this key"
+    if bus.is_full_duplex:
+        yield from _full_duplex_conflicts(bus)
     if bus.extended_ids and not bus.is_can:
         yield f"bus.extended_ids: {bus.kind} has no CAN identifiers; remove this key"
     if round(bus.ready_s * 1e9) >= round(tick_s * 1e9):
         yield f"bus.ready_ms: {bus.ready_s * 1e3:g} must be less than a tick of {tick_s * 1e3:g} ms"
+
+
+def _full_duplex_conflicts(bus: BusSettings) -> Iterator[str]:
+    if bus.arbitration == "slots":
+        yield "bus.arbitration: a uart line has one sender and needs no slots; remove this key"
+    if bus.scope != "cable":
+        yield f"bus.per: a uart connects two boards, not a {bus.per}; set bus.per=cable"
+    if bus.broadcast:
+        yield "bus.broadcast: a uart line has one receiver; remove this key or set bus.kind=can-fd"
 
 
 def broadcast_conflicts(bus: BusSettings, *, has_step_boards: bool) -> Iterator[str]:

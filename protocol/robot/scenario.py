@@ -241,7 +241,8 @@ class Scenario(
     def has_ankle_link(self) -> bool:
         """Whether a cable connects the ankles of two legs."""
         if self.has_step_boards:
-            return self.body is not None and self.bus is not None and self.bus.broadcast
+            bus = self.bus
+            return self.body is not None and bus is not None and bus.broadcast and bus.shared
         return self.body is not None and self.failsafe.operational
 
     @cached_property
@@ -440,8 +441,24 @@ def conflicts(scenario: Scenario) -> Iterator[str]:
 def _spare_link_conflicts(scenario: Scenario) -> Iterator[str]:
     if not scenario.spare_links:
         return
+    if not scenario.has_step_boards:
+        yield from _relay_conflicts(scenario)
+    elif scenario.bus is not None and scenario.bus.broadcast:
+        yield (
+            "network.spare_links: not supported with bus.broadcast; set network.spare_links=[], or"
+            " set bus.broadcast=false and forward frames in the firmware"
+        )
+    for joint, others in zip(scenario.joints, scenario.adjacency, strict=True):
+        if len(others) > NEIGHBOURS_MAX:
+            yield (
+                f"network.spare_links: {joint} has {len(others)} links, above the limit of"
+                f" {NEIGHBOURS_MAX}; connect a spare link to another board"
+            )
+
+
+def _relay_conflicts(scenario: Scenario) -> Iterator[str]:
+    """Yield the features with which built-in boards cannot forward frames over spare links."""
     firmware = {
-        "step boards, which share a CAN bus": scenario.has_step_boards,
         "real chips (serial)": bool(scenario.rig.serial),
         "emulated microcontrollers (mcu) that run the whole firmware": any(
             board.has_mailbox_firmware for board in scenario.boards
@@ -460,12 +477,6 @@ def _spare_link_conflicts(scenario: Scenario) -> Iterator[str]:
     for feature, applies in unsupported.items():
         if applies:
             yield f"network.spare_links: not supported with {feature}; set network.spare_links=[]"
-    for joint, others in zip(scenario.joints, scenario.adjacency, strict=True):
-        if len(others) > NEIGHBOURS_MAX:
-            yield (
-                f"network.spare_links: {joint} has {len(others)} links, above the limit of"
-                f" {NEIGHBOURS_MAX}; connect a spare link to another board"
-            )
 
 
 def _event_conflicts(scenario: Scenario) -> Iterator[str]:

@@ -38,7 +38,7 @@ def step_conflicts(
     ]
     if bus is not None:
         unsupported += [
-            ("bus.kind", bus.kind, "bus.kind=can-fd", not bus.is_can),
+            ("bus.kind", bus.kind, "bus.kind=can-fd", bus.kind == "rs485"),
             ("bus.arbitration", "slots", "bus.arbitration=priority", bus.arbitration == "slots"),
             ("bus.every_ticks", str(bus.every_ticks), "bus.every_ticks=1", bus.every_ticks != 1),
             ("bus.queue_frames", str(bus.queue_frames), "bus.queue_frames=1", bus.queue_frames > 1),

@@ -22,6 +22,8 @@ BACKGROUND = -1
 """Placeholder for the link index and sending tick of background traffic."""
 START_NS, END_NS, LINK, SENT_TICK = range(4)
 """The columns of `BusHistory.transmissions`."""
+_LINE = 4
+"""The further column with which they are collected."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,7 +32,7 @@ class BusHistory:
 
     layout: BusLayout
     tallies: dict[Link, LinkTally]
-    """Counters of each link, in order of priority."""
+    """Counters of each link, by line and in order of priority."""
     busy_s: float
     """Busy time of the busiest line."""
     load: Floats
@@ -40,9 +42,13 @@ class BusHistory:
     sorted by start. For a user frame, the index is its sender.
     """
     senders: dict[int, LinkTally] = field(default_factory=dict)
-    """Counters of each step board's user frames; empty for link frames."""
+    """Counters of each step board's user frames, once per line; empty for link frames."""
     shared_identifiers: dict[int, list[int]] = field(default_factory=dict)
-    """The senders of each identifier that several step boards sent with different data."""
+    """The senders of each identifier that step boards on one line sent with different data."""
+    line_busy_s: tuple[float, ...] = ()
+    """Busy time of each of `layout.lines`."""
+    transmission_lines: Integers = field(default_factory=lambda: np.zeros(0, np.int64))
+    """Index into `layout.lines` of each row of `transmissions`, (M,)."""
 
 
 class IdentifierUse:
@@ -69,14 +75,50 @@ class IdentifierUse:
         return {identifier: sorted(self._senders[identifier]) for identifier in identifiers}
 
 
+class LineIdentifiers:
+    """An `IdentifierUse` for each line of a bus, because only frames on one line can collide."""
+
+    def __init__(self, layout: BusLayout | None) -> None:
+        lines = () if layout is None else layout.lines
+        self._uses = [(frozenset(line.senders), IdentifierUse()) for line in lines]
+
+    def add(self, sender: int, frames: Sequence[UserFrame]) -> None:
+        """Note the frames that a board sent in one tick."""
+        for senders, use in self._uses:
+            if sender in senders:
+                use.add(sender, frames)
+
+    def shared(self) -> dict[int, list[int]]:
+        """Return `BusHistory.shared_identifiers`, in ascending order."""
+        found: dict[int, set[int]] = {}
+        for _, use in self._uses:
+            for identifier, senders in use.shared().items():
+                found.setdefault(identifier, set()).update(senders)
+        return {identifier: sorted(found[identifier]) for identifier in sorted(found)}
+
+
+def _history(bus: RobotBus, load: Floats, transmissions: Integers) -> BusHistory:
+    """Return the history of a bus, with copies of its counters."""
+    return BusHistory(
+        bus.layout,
+        {link: replace(tally) for link, tally in bus.tallies.items()},
+        bus.busy_ns / 1e9,
+        load,
+        transmissions[:, :_LINE],
+        {board: replace(tally) for board, tally in bus.senders.items()},
+        line_busy_s=tuple(busy_ns / 1e9 for busy_ns in bus.line_busy_ns),
+        transmission_lines=transmissions[:, _LINE],
+    )
+
+
 class BusHistoryBuilder:
     """Collects the ticks in a range from consecutive chunks, if the scenario has a bus."""
 
     def __init__(self, scenario: Scenario, ticks: range) -> None:
         layout, self._ticks = bus_layout(scenario), ticks
         self._bus = None if layout is None else bus_of(layout, first_tick=ticks.start)
-        self._load, self._transmissions = ColumnBuffer(float), ColumnBuffer(np.int64, 4)
-        self._identifiers = IdentifierUse()
+        self._load, self._transmissions = ColumnBuffer(float), ColumnBuffer(np.int64, _LINE + 1)
+        self._identifiers = LineIdentifiers(layout)
 
     def add(self, chunk: RecordChunk) -> None:
         """Process the next chunk. Raises ValueError for a wrong number of receipts."""
@@ -97,10 +139,10 @@ class BusHistoryBuilder:
             for sender in bus.senders:
                 if answer := answers[sender]:
                     self._identifiers.add(sender, answer.frames)
-            for _, start_ns, end_ns, frame in transmissions:
+            for line, start_ns, end_ns, frame in transmissions:
                 link = BACKGROUND if frame is None else index[frame.sender, frame.receiver]
                 tick = BACKGROUND if frame is None else frame.ready_ns // bus.tick_ns
-                sent.append((start_ns, end_ns, link, tick))
+                sent.append((start_ns, end_ns, link, tick, line))
         self._load.append(loads)
         self._transmissions.append(sorted(sent))
 
@@ -109,15 +151,8 @@ class BusHistoryBuilder:
         load, transmissions = self._load.finish(ticks), self._transmissions.finish()
         if (bus := self._bus) is None:
             return None
-        return BusHistory(
-            bus.layout,
-            bus.tallies,
-            bus.busy_ns / 1e9,
-            load,
-            transmissions,
-            bus.senders,
-            self._identifiers.shared(),
-        )
+        shared = self._identifiers.shared()
+        return replace(_history(bus, load, transmissions), shared_identifiers=shared)
 
 
 class BusColumns:
@@ -125,7 +160,7 @@ class BusColumns:
 
     def __init__(self, bus: RobotBus) -> None:
         self._bus = bus
-        self._load, self._transmissions = ColumnBuffer(float), ColumnBuffer(np.int64, 4)
+        self._load, self._transmissions = ColumnBuffer(float), ColumnBuffer(np.int64, _LINE + 1)
 
     def add(self, logs: Sequence[BusLog]) -> None:
         """Add the next ticks."""
@@ -133,17 +168,14 @@ class BusColumns:
         transmissions = b"".join([log.transmissions for log in logs])
         self._load.append(np.frombuffer(tick_rows)[:: len(BusTickRow._fields)])
         rows = np.frombuffer(transmissions, np.int64).reshape(-1, len(TransmissionRow._fields))
-        _, start_ns, end_ns, link, _, ready_ns = rows.T
+        line, start_ns, end_ns, link, _, ready_ns = rows.T
         is_background = link == NO_LINK
         link = np.where(is_background, BACKGROUND, link)
         sent_tick = np.where(is_background, BACKGROUND, ready_ns // self._bus.tick_ns)
-        sent = np.stack([start_ns, end_ns, link, sent_tick], axis=1)
+        sent = np.stack([start_ns, end_ns, link, sent_tick, line], axis=1)
         is_sorted = np.all(start_ns[1:] > start_ns[:-1])  # True for a single arbiter.
         self._transmissions.append(sent if is_sorted else sent[np.lexsort(sent.T[::-1])])
 
     def snapshot(self) -> BusHistory:
         """Return the history so far."""
-        bus = self._bus
-        tallies = {link: replace(tally) for link, tally in bus.tallies.items()}
-        load, transmissions = self._load.snapshot(), self._transmissions.snapshot()
-        return BusHistory(bus.layout, tallies, bus.busy_ns / 1e9, load, transmissions)
+        return _history(self._bus, self._load.snapshot(), self._transmissions.snapshot())

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from decmesh.launch.native.block import Block
 from decmesh.launch.native.user_frames import FRAME_ROW, sent_frames
 from decmesh.recording.block_columns import BlockColumns
-from decmesh.recording.bus_history import IdentifierUse
+from decmesh.recording.bus_history import LineIdentifiers
 from decmesh.recording.chunk import NO_FRAME
 from decmesh.tabular.columns import ColumnBuffer, Integers
 from plant_server.session.plant import Plant
@@ -33,7 +33,7 @@ class StepColumns(BlockColumns):
     def __init__(self, scenario: Scenario, plant: Plant, sources: Mapping[str, str]) -> None:
         super().__init__(scenario, plant, sources)
         self._messages, self._bytes = (ColumnBuffer(np.int64, plant.size) for _ in range(2))
-        self._identifiers = IdentifierUse()
+        self._identifiers = LineIdentifiers(plant.config.bus)
 
     def add_block(self, block: Block) -> None:
         """Add the next ticks."""
@@ -56,9 +56,7 @@ class StepColumns(BlockColumns):
         arrays["silent"] = np.where(arrays["state"] == NO_FRAME.state, NO_FRAME.silent, silent)
         arrays["election_traffic"] = self._election_traffic(arrays, messages, sizes)
         if bus is not None:
-            senders = {board: replace(tally) for board, tally in bus.senders.items()}
-            shared = self._identifiers.shared()
-            arrays["bus"] = replace(arrays["bus"], senders=senders, shared_identifiers=shared)
+            arrays["bus"] = replace(arrays["bus"], shared_identifiers=self._identifiers.shared())
         return arrays
 
     def _add_frames(self, table: bytes) -> None:

@@ -8,7 +8,10 @@ from collections.abc import Iterator
 from math import ceil
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
 from plant_server.bus.frame_times import NS_PER_S, fragment_times_ns, frame_time_ns
+from plant_server.bus.lines import bus_lines
 from plant_server.bus.links import BusLayout, bus_layout, largest_frame_sizes
 from plant_server.bus.response_times import Stream, completion_ns, response_times_ns
 from plant_server.bus.robot_bus import BusStatus, RobotBus, starves
@@ -78,7 +81,7 @@ def bus_forecast(scenario: Scenario) -> BusForecast | None:
     load = bus.background_load + frame_load(scenario, bus)
     ready_ns = round(bus.ready_s * NS_PER_S)
     lifetime_ns = AGE_TICKS_MAX * robot.tick_ns - ready_ns
-    bounds = _slot_bounds(robot, sizes) if _has_slots(bus) else _bounds(bus, sizes, period_ns)
+    bounds = _slot_bounds(robot, sizes) if _has_slots(bus) else _bounds(layout, sizes, period_ns)
     links, delays_ms = [], []
     for link, tally in robot.tallies.items():
         bound = bounds[link] or LinkBound(lifetime_ns, LATE_TICKS_MAX * robot.tick_ns)
@@ -165,19 +168,16 @@ def _slot_bounds(robot: RobotBus, sizes: dict[Link, int]) -> dict[Link, LinkBoun
 
 
 def _bounds(
-    bus: BusSettings, sizes: dict[Link, int], period_ns: int
+    layout: BusLayout, sizes: dict[Link, int], period_ns: int
 ) -> dict[Link, LinkBound | None]:
     """Bound each link on lines with priorities; None if higher priorities fill its line."""
+    bus = layout.settings
     background = background_frames(bus)
     background_streams = (
         [] if background is None else [Stream(background.period_ns, (background.length_ns,))]
     )
-    streams = [Stream(period_ns, fragment_times_ns(bus, size)) for size in sizes.values()]
-    lines = (
-        [background_streams + streams]
-        if bus.shared
-        else [[*background_streams, stream] for stream in streams]
-    )
+    streams = {link: Stream(period_ns, fragment_times_ns(bus, sizes[link])) for link in sizes}
+    lines = [background_streams + [streams[link] for link in line.links] for line in layout.lines]
     bounds = [
         _queue_bound(bus, line, i)
         if delay_ns is None
@@ -186,7 +186,7 @@ def _bounds(
         for i, delay_ns in enumerate(response_times_ns(line))
         if i >= len(background_streams)
     ]
-    return dict(zip(sizes, bounds, strict=True))
+    return dict(zip(layout.sizes, bounds, strict=True))
 
 
 def _queue_bound(bus: BusSettings, line: list[Stream], index: int) -> LinkBound | None:
@@ -205,8 +205,10 @@ def _queue_bound(bus: BusSettings, line: list[Stream], index: int) -> LinkBound 
 def frame_load(scenario: Scenario, bus: BusSettings) -> float:
     """Return the load of the busiest line without background traffic."""
     period_ns = bus.every_ticks * round(scenario.run.tick_s * NS_PER_S)
-    shares = [frame_time_ns(bus, size) / period_ns for size in frame_sizes(scenario).values()]
-    return ordered_sum(shares) if bus.shared else max(shares, default=0.0)
+    sizes = frame_sizes(scenario)
+    shares = {link: frame_time_ns(bus, size) / period_ns for link, size in sizes.items()}
+    lines = bus_lines(replace(scenario, bus=bus), sizes)
+    return max((ordered_sum(shares[link] for link in line.links) for line in lines), default=0.0)
 
 
 def frame_sizes(scenario: Scenario) -> dict[Link, int]:

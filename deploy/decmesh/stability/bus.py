@@ -99,7 +99,7 @@ def bus_warnings(scenario: Scenario, forecast: BusForecast) -> Iterator[str]:
     if starved := [_name(scenario, link) for link in forecast.links if link.starved]:
         more = f" and {len(starved) - NAMED_MAX} more" if len(starved) > NAMED_MAX else ""
         fix = " or use --set bus.arbitration=slots" * (
-            scenario.bus.shared and scenario.bus.arbitration == "priority"
+            not scenario.bus.is_full_duplex and scenario.bus.arbitration == "priority"
         )
         yield f"bus: starved links: {', '.join(starved[:NAMED_MAX])}{more}; reduce the load{fix}"
     tick_ms, ages = 1e3 * scenario.run.tick_s, _data_ages(scenario, forecast)

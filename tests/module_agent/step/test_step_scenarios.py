@@ -44,7 +44,7 @@ def test_the_digest_covers_included_files_but_not_the_location(project, tmp_path
         ("election.medium=wireless", "election.medium"),
         ("election.protocol=quorum", "election.protocol"),
         ("election.incomplete=keep-last", "election.incomplete"),
-        ("bus.kind=uart", "bus.kind"),
+        ("bus.kind=rs485", "bus.kind"),
         ("bus.every_ticks=2", "bus.every_ticks"),
         ("socket=[{name='arm', segment='trunk'}]", "socket.arm"),
         ("board.knee.command=['board']", "board.knee.command"),

@@ -55,11 +55,12 @@ def import_user_bus(
         link: LinkTally(*TALLY_ROW.unpack_from(tables.routes, _route_offset(bus, link))[1:])
         for link in bus.tallies
     }
-    (arbiter,), lines = unpack(ArbiterState, tables.arbiter), unpack(LineState, tables.lines)
+    arbiters, lines = unpack(ArbiterState, tables.arbiter), unpack(LineState, tables.lines)
     delivered = [b""] * len(senders)
     for receiver, *entry in unpack(DeliveryRow, deliveries):
         delivered[receiver] += bytes(entry)
-    state = UserBusState(senders, tallies, arbiter, lines, _pending_frames(bus, queued), delivered)
+    pending = _pending_frames(bus, queued)
+    state = UserBusState(senders, tallies, arbiters, lines, pending, delivered, [])
     bus.import_user_state(state, ticks)
 
 
@@ -75,14 +76,14 @@ def _fixed_tables(bus: UserBus, state: UserBusState) -> UserBusTables:
         routes,
         pack(BusRules, [bus.rules]),
         fragment_table(bus.layout.settings),
-        pack(ArbiterState, [state.arbiter]),
+        pack(ArbiterState, state.arbiters),
         pack(LineState, state.lines),
     )
 
 
 def _queued_table(bus: UserBus, state: UserBusState) -> bytearray:
     table = bytearray()
-    for frame, mask, dropped, is_ending in state.pending:
+    for _, mask, dropped, is_ending, frame in state.pending:
         assert frame.user is not None
         table += QUEUED_HEAD.pack(mask, dropped, is_ending)
         table += frame_row(frame.ready_ns // bus.tick_ns, frame.sender, frame.place, frame.user)
@@ -101,7 +102,7 @@ def _pending_frames(bus: UserBus, queued: bytearray) -> list[PendingFrame]:
         tick, sender, place, identifier, size, data = row
         user = UserFrame(identifier, data[:size], ready_ns)
         frame = BusFrame(sender, BROADCAST, size, tick * bus.tick_ns + ready_ns, user, place)
-        pending.append((frame, mask, dropped, is_ending))
+        pending.append(PendingFrame(0, mask, dropped, is_ending, frame))
     return pending
 
 

@@ -15,6 +15,7 @@ from protocol.robot.bus import (
     QUEUE_FRAMES_MAX,
     Arbitration,
     BusKind,
+    BusScope,
     BusSettings,
     StuffBits,
     bus_settings,
@@ -35,7 +36,9 @@ class BusTable(SelectingTable):
     selection = "the bus with bus.kind"
 
     kind: BusKind
-    """All links share a CAN, CAN-FD or RS-485 line. "uart" is a full-duplex line per cable."""
+    """Several boards can share a CAN, CAN-FD or RS-485 line. "uart" is a full-duplex cable."""
+    per: BusScope | None = None
+    """One line for the robot, each limb or each cable. Default: "cable" on UART, else "robot"."""
     bit_rate: BitRate | None = None
     """In bit/s; on CAN-FD, of the arbitration phase. Default: 1,000,000 on CAN, else 3,000,000."""
     data_bit_rate: BitRate | None = None
@@ -59,7 +62,7 @@ class BusTable(SelectingTable):
     ready_ms: Annotated[float, Field(ge=0.0, le=100.0)] = 0.0
     """Computing time from the start of a tick until its frames are queued; less than a tick."""
     broadcast: bool = False
-    """Deliver a step board's frames to every board on the bus, not only to its neighbours."""
+    """Deliver a step board's frames to every board on its lines, not only to its neighbours."""
 
 
 def resolve_bus(table: BusTable | None) -> BusSettings | None:

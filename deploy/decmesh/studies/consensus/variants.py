@@ -192,6 +192,8 @@ def _bus(label: str, tick_ns: int) -> BusChoice:
     for key in ("kind", "queue_frames"):  # A round sends one frame per link.
         if key in changes:
             raise ValueError(f"--bus {label:.80}: {key} has no effect here; remove it")
+    if "per" in changes:
+        raise ValueError(f"--bus {label:.80}: per groups the cables of a body; remove it")
     try:
         settings = resolve_bus(
             BusTable.model_validate({"kind": kind, **in_key_unit("bus", changes)})
