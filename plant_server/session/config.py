@@ -102,6 +102,8 @@ class PlantConfig(NamedTuple):
     spare_links: tuple[tuple[int, int], ...] = ()
     """Sorted pairs of boards. `adjacency` includes them."""
     leader_events: tuple[LeaderEvent, ...] = ()
+    link_ready_ms: float | None = None
+    """Only for the status, from which clients convert delays."""
 
 
 def plant_config(scenario: Scenario) -> PlantConfig:
@@ -125,6 +127,7 @@ def plant_config(scenario: Scenario) -> PlantConfig:
         initial_link_actions=initial_link_actions,
         events=events,
         leader_events=scenario.leader_events,
+        link_ready_ms=scenario.rig.link_ready_ms,
         run=run,
         warm_up_ticks=warm_up_ticks + (cadence.settle_ticks if cadence else 0),
         structure=scenario.structure,

@@ -50,6 +50,7 @@ def status(driver: Lockstep | RealtimeDriver, watch: PlantWatch) -> RobotStatus:
     return RobotStatus(
         tick=plant.tick,
         tick_s=plant.config.run.tick_s,
+        ready_ms=plant.config.link_ready_ms,
         ticks=plant.config.run.ticks,
         paused=watch.pace is not None and watch.pace.holds(plant.tick),
         pace=None if watch.pace is None else watch.pace.pace,

@@ -211,6 +211,8 @@ class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     """The controllers that the scenario states, but that lose to another on every board."""
     leg_rules_origin: Annotated[LegRulesOrigin, ADDED] = "default"
     """The reason for the version of the rules for two legs."""
+    link_ready_ms: Annotated[float | None, ADDED] = None
+    """`network.ready_ms`, for delays that are added later. The scenario's own are in ticks."""
 
 
 class AirSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -249,6 +249,8 @@ class RobotStatus(Struct, frozen=True, kw_only=True, omit_defaults=True):
     bus: BusStatus | None = None
     realtime: list[DeadlineStatus] | None = None
     """One entry per board; None in lockstep."""
+    ready_ms: float | None = None
+    """`network.ready_ms`, with which a client converts a delay to ticks."""
 
     @property
     def joints(self) -> list[str]:

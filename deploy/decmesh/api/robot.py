@@ -338,7 +338,7 @@ class Robot:
             raise EventError("; ".join(error_lines(error, AnyEvent))) from None
         except ResolutionError as error:
             raise EventError(str(error)) from error
-        for note in rounded_delays(event_table, self._event_context.tick_ms):
+        for note in rounded_delays(event_table, self._event_context):
             warn_at_call(note)
 
     def _check_start(self, at_s: float) -> None:

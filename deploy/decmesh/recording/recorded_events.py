@@ -15,7 +15,7 @@ from decmesh.recording.leader_events import named_events
 from decmesh.recording.schedule import Timed, schedule_of
 from decmesh.scenario.inverse_events import event_tables, normalised, pairs_of
 from decmesh.scenario.inverse_tables import fault_keys, link_keys
-from decmesh.scenario.schema.units import Table, duration, in_ms
+from decmesh.scenario.schema.units import Table, duration
 from plant_server.session.link_actions import link_actions
 from plant_server.session.remaining_commands import remaining_commands
 from protocol.robot.biped import PITCH_JOINTS
@@ -142,7 +142,7 @@ def _has_table(change: LinkChange) -> bool:
 
 def _link_tables(change: LinkChange, scenario: Scenario) -> Iterator[Table]:
     """Yield the links and values of a fault, in one table if a name covers its links."""
-    values: Table = fault_keys(change.changes, in_ms(scenario.run.tick_s))
+    values: Table = fault_keys(change.changes, scenario)
     values.pop("cut", None)
     if isinstance(change, TraceStep):
         values = {"trace": _trace_rows(change, scenario)}
@@ -164,7 +164,7 @@ def _trace_rows(first: TraceStep, scenario: Scenario) -> list[list[float]]:
     return [
         [
             duration(step.due_tick, tick_s),
-            duration(step.changes.get("delay_ticks", 0.0), in_ms(tick_s)),
+            fault_keys(step.changes, scenario).get("delay_ms", 0.0),
             step.changes.get("loss", 0.0),
         ]
         for step in LinkTraces(scenario).steps

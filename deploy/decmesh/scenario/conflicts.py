@@ -22,7 +22,12 @@ from decmesh.scenario.schema.board_tables import (
     realtime_clock_conflicts,
     sensor_names,
 )
-from decmesh.scenario.schema.event_commands import EventContext, commands, initial_link_change
+from decmesh.scenario.schema.event_commands import (
+    EventContext,
+    commands,
+    initial_link_change,
+    table_pairs,
+)
 from decmesh.scenario.schema.event_tables import AnyEvent, InitialLinkFaultTable
 from decmesh.scenario.schema.failsafe_table import FailsafeTable
 from decmesh.scenario.schema.mcu_table import mcu_conflicts
@@ -38,6 +43,7 @@ from decmesh.scenario.schema.tables import (
 )
 from decmesh.scenario.sockets import socket_conflicts, with_sockets
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
+from decmesh.scenario.traces.replays import trace_conflicts
 from decmesh.scenario.user_code.step_firmware import source_conflicts
 from protocol.process.certificates import certificate_name_conflicts
 from protocol.robot.biped import ANKLES, CHAIN_JOINTS, LEGS, with_ankle_link
@@ -79,7 +85,7 @@ def find_conflicts(
     if run is not None:
         yield from _run_conflicts(run, election)
         yield from _engine_conflicts(run, len(boards))
-        yield from _timeout_conflicts(tree, run)
+        yield from _network_conflicts(tree, run)
         for i, board in enumerate(boards):
             if board is not None:
                 is_ankle = i in ANKLES if two_legs else i == 0
@@ -105,7 +111,9 @@ def find_conflicts(
             context = with_two_legs(
                 context, failsafe or FailsafeTable(mode="fail-operational"), roll=roll
             )
-        context = context._replace(adjacency=with_links(context.adjacency, spare_links))
+        network = _if_valid(NetworkTable, tree.get("network", {})) or NetworkTable()
+        adjacency = with_links(context.adjacency, spare_links)
+        context = context._replace(adjacency=adjacency, ready_ms=network.ready_ms)
         yield from _event_conflicts(tree, context)
     yield from _posture_conflicts(valid_boards, run or RunTable())
     yield from _stop_conflicts(valid_boards)
@@ -124,8 +132,9 @@ def _sockets(
     return errors, None if errors else with_sockets(valid, sockets)
 
 
-def _timeout_conflicts(tree: dict[str, Any], run: RunTable) -> Iterator[str]:
+def _network_conflicts(tree: dict[str, Any], run: RunTable) -> Iterator[str]:
     if (table := _if_valid(NetworkTable, tree.get("network", {}))) is not None:
+        yield from table.ready_conflicts(run.tick_ms, has_bus=bool(tree.get("bus")))
         try:
             table.timeout_ticks(run.tick_ms)
         except ResolutionError as error:
@@ -302,12 +311,16 @@ def _stop_conflicts(boards: list[BoardTable]) -> Iterator[str]:
 def _event_conflicts(tree: dict[str, Any], context: EventContext) -> Iterator[str]:
     """Yield the errors in links and events, such as unknown names and invalid times."""
     links, events = tree.get("link", []), tree.get("event", [])
+    tables = {}
     for i, entry in enumerate(links if _is_list(links) else []):
         with suppress(ValidationError):  # Validation errors are reported elsewhere.
             try:
-                initial_link_change(InitialLinkFaultTable.model_validate(entry), context)
+                table = InitialLinkFaultTable.model_validate(entry)
+                tables[i] = table, table_pairs(table, context)
+                initial_link_change(table, context)
             except ResolutionError as error:
                 yield f"link.{i}.{error}"
+    yield from dict.fromkeys(trace_conflicts(tables))
     scheduled: list[tuple[int, int, Command]] = []
     for i, entry in enumerate(events if _is_list(events) else []):
         with suppress(ValidationError):

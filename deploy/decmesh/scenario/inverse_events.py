@@ -131,7 +131,7 @@ def _usual_keys(command: Command, scenario: Scenario) -> Table:
         link = link_keys(set(command.pairs), scenario)
         if not isinstance(command, LinkChange):
             return {"do": "heal"} | link
-        faults = fault_keys(command.changes, in_ms(scenario.run.tick_s))
+        faults = fault_keys(command.changes, scenario)
         return {"do": "cut"} | link if faults == {"cut": 1.0} else {"do": "faults"} | link | faults
     if isinstance(command, events.Tilt):
         size = {"do": "tilt", "peak_to_peak_deg": in_degrees(command.size_rad)}

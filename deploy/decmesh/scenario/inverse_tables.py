@@ -8,6 +8,7 @@ from math import pi
 from msgspec import structs
 
 from decmesh.scenario.formats import CURRENT_FORMAT
+from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.module_file import ModuleTable
 from decmesh.scenario.schema import board_tables
 from decmesh.scenario.schema.bus_table import BusTable
@@ -74,10 +75,13 @@ def module_table(module: Module, tick_ms: float) -> Table:
     )
 
 
-def fault_keys(changes: dict[str, float], tick_ms: float) -> Table:
+def fault_keys(changes: dict[str, float], scenario: Scenario) -> Table:
     """Return link parameters under their scenario keys."""
+    timing = LinkTiming.of(scenario)
     return {
-        name.replace("_ticks", "_ms"): duration(value, tick_ms) if "_ticks" in name else value
+        name.replace("_ticks", "_ms"): duration(timing.written_ticks(value), timing.tick_ms)
+        if "_ticks" in name
+        else value
         for name, value in changes.items()
     }
 
@@ -99,7 +103,7 @@ def _initial_link_tables(scenario: Scenario) -> list[Table]:
         pairs = {other for other in faults if faults[other] == changes}
         if pairs != set(all_pairs(scenario.adjacency)):
             pairs &= {pair, (pair[1], pair[0])}
-        tables.append(link_keys(pairs, scenario) | fault_keys(changes, in_ms(scenario.run.tick_s)))
+        tables.append(link_keys(pairs, scenario) | fault_keys(changes, scenario))
         faults = {other: faults[other] for other in faults if other not in pairs}
     return tables
 
@@ -109,7 +113,8 @@ def _network(scenario: Scenario) -> Table:
         "spare_links": list(map(scenario.link_name, scenario.spare_links)),
         "neighbour_timeout_ms": in_ms(scenario.neighbour_timeout_ticks * scenario.run.tick_s),
     }
-    return {key: value for key, value in table.items() if value}
+    ready = {} if scenario.rig.link_ready_ms is None else {"ready_ms": scenario.rig.link_ready_ms}
+    return {key: value for key, value in table.items() if value} | ready
 
 
 def _election(scenario: Scenario) -> Table:

@@ -3,19 +3,25 @@
 from collections.abc import Sequence
 from itertools import groupby
 from operator import itemgetter
-from pathlib import Path
 from typing import NamedTuple
 
 from decmesh.scenario.schema.event_commands import (
     EventContext,
     commands,
-    directed_pairs,
     initial_link_change,
     rounded_delays,
+    table_pairs,
 )
-from decmesh.scenario.schema.event_tables import AnyEvent, InitialLinkFaultTable
+from decmesh.scenario.schema.event_tables import (
+    AnyEvent,
+    DelayTable,
+    HealTable,
+    InitialLinkFaultTable,
+    LinkFaultEventTable,
+)
 from decmesh.scenario.ticks import ResolutionError
-from decmesh.scenario.traces.files import read_trace
+from decmesh.scenario.traces.replays import Replay, replays
+from decmesh.scenario.traces.samples import Trace
 from decmesh.scenario.traces.steps import trace_steps
 from decmesh.scenario.traces.unused_part import untested_part
 from protocol.robot.events import Command, LinkCommand, Plug
@@ -43,14 +49,17 @@ def resolve_events(
     links: Sequence[InitialLinkFaultTable], tables: Sequence[AnyEvent], context: EventContext
 ) -> ResolvedEvents:
     """Resolve validated tables. Later `[[link]]` tables take priority. Raises `ConflictError`."""
+    traces = replays({i: (link, table_pairs(link, context)) for i, link in enumerate(links)})
+    if context.ready_ms is not None:
+        context = context._replace(delays_ms=_delays_ms(links, tables, traces, context))
     initial, names = [], dict[tuple[int, int], dict[str, float]]()
     for link in links:
         pairs, change = initial_link_change(link, context)
         initial += [change] if change else []
         for pair in pairs or all_pairs(context.adjacency):
             names.setdefault(pair, {}).update(change.changes if change else {})
-    steps, notes, untested = _traces(links, context)
-    notes += _rounding_notes([*links, *tables], context.tick_ms)
+    steps, notes, untested = _traces(traces, context)
+    notes += _rounding_notes([*links, *tables], context)
     for step in (step for step in steps if not step.due_tick):
         initial.append(step)
         for pair in step.pairs:
@@ -98,45 +107,85 @@ def _split(written: Sequence[Timed]) -> tuple[list[tuple[int, Command]], list[Le
 
 
 def _rounding_notes(
-    tables: Sequence[InitialLinkFaultTable | AnyEvent], tick_ms: float
+    tables: Sequence[InitialLinkFaultTable | AnyEvent], context: EventContext
 ) -> list[str]:
-    notes = list(dict.fromkeys(note for table in tables for note in rounded_delays(table, tick_ms)))
+    notes = list(dict.fromkeys(note for table in tables for note in rounded_delays(table, context)))
     if len(notes) > ROUNDING_NOTES_MAX:
-        return [f"{notes[0]}; so are {len(notes) - 1:,} other values"]
+        return [f"{notes[0]}; {len(notes) - 1:,} other values are rounded too"]
     return notes
 
 
+def _delays_ms(
+    links: Sequence[InitialLinkFaultTable],
+    tables: Sequence[AnyEvent],
+    traces: Sequence[Replay],
+    context: EventContext,
+) -> dict[tuple[int, int], set[float]]:
+    """Return the delays that each directed link has at some time. Raises `ConflictError`."""
+    delays_ms = {pair: {0.0} for pair in all_pairs(context.adjacency)}
+    for link in links:
+        for pair in table_pairs(link, context) if link.delay_ms is not None else ():
+            delays_ms[pair] = delays_ms[pair] - {0.0} | {link.delay_ms or 0.0}
+    for table in tables:
+        if isinstance(table, LinkFaultEventTable | DelayTable) and table.delay_ms is not None:
+            for pair in table_pairs(table, context):
+                delays_ms[pair].add(table.delay_ms)
+    if any(isinstance(table, HealTable) for table in tables):
+        for delays in delays_ms.values():
+            delays.add(0.0)
+    for replay in traces:
+        measured = {sample.delay_ms for sample in _read(replay).samples if sample.loss < 1.0}
+        for pair in replay.pairs:
+            delays_ms[pair] = delays_ms[pair] - {0.0} | measured
+    return delays_ms
+
+
+def _read(replay: Replay) -> Trace:
+    try:
+        return replay.read()
+    except ResolutionError as error:
+        raise ConflictError(f"link.{replay.number}.{error}") from error
+
+
 def _traces(
-    links: Sequence[InitialLinkFaultTable], context: EventContext
+    traces: Sequence[Replay], context: EventContext
 ) -> tuple[list[TraceStep], list[str], list[str]]:
-    """Return steps, notes and warnings. A directed link replays the last trace that names it."""
-    sources = {number: link.trace for number, link in enumerate(links) if link.trace is not None}
-    owners: dict[tuple[int, int], int] = {}
-    for number in sources:
-        link = links[number]
-        pairs = directed_pairs(link.link, context.joints, context.adjacency, one_way=link.one_way)
-        first = next(other for other in sources if sources[other] == link.trace)
-        owners |= dict.fromkeys(pairs or all_pairs(context.adjacency), first)
-    distance_ticks = 2 * len(set(owners.values())) + 2  # Most ticks stay free for other commands.
-    actions, notes, untested = list[TraceStep](), list[str](), list[str]()
-    for number, source in sources.items():
-        if any(sources[owner] == source for owner in set(owners.values()) - {number}):
-            continue  # Tables with the same trace share their commands.
-        name = Path(source).name if isinstance(source, str) else f"of link.{number}"
-        if not (pairs := tuple(sorted(pair for pair in owners if owners[pair] == number))):
-            reason = "a later trace replaces it" if owners else "the robot has no links"
-            notes.append(f"trace {name} has no effect, because {reason}")
+    """Return steps, notes and warnings."""
+    used = [replay for replay in traces if replay.pairs]
+    distance_ticks = 2 * len(used) + 2  # Most ticks stay free for other commands.
+    actions, notes, untested = list[TraceStep](), list[str](), list[tuple[Replay, str]]()
+    tested = []
+    for replay in traces:
+        prefix = f"trace {replay.name}"
+        if not replay.pairs:
+            reason = "a later trace replaces it" if used else "the robot has no links"
+            notes.append(f"{prefix} has no effect, because {reason}")
             continue
+        trace, timing = _read(replay), context.timing
         try:
-            trace = read_trace(source)
-            steps, lines = trace_steps(trace, context.ticks, context.tick_ms, distance_ticks)
+            replayed = trace.from_time(replay.start_s)
+            steps, lines = trace_steps(replayed, context.ticks, timing, distance_ticks)
         except ResolutionError as error:
-            raise ConflictError(f"link.{number}.{error}") from error
-        actions += (TraceStep(pairs, state._asdict(), tick) for tick, state in steps)
-        notes += (f"trace {name}: {line}" for line in lines)
-        if part := untested_part(trace, context.ticks, context.tick_ms):
-            untested.append(f"trace {name}: {part}")
-    return actions, list(dict.fromkeys(notes)), untested
+            raise ConflictError(f"link.{replay.number}.{error}") from error
+        actions += (TraceStep(replay.pairs, state._asdict(), tick) for tick, state in steps)
+        notes += (f"{prefix}: {line}" for line in lines)
+        start_s, key = replay.options.get("trace_start_s"), _start_key(replay, used, context)
+        part = untested_part(trace, context.ticks, timing, start_s, key)
+        if part and part.is_decisive:
+            untested.append((replay, f"{prefix}: {part.text}"))
+        else:
+            tested.append(replay.source)
+            notes += [f"{prefix}: {part.text} for a second test"] if part else []
+    # Links may replay different parts of a trace. It is tested if one has the worst.
+    warnings = [text for replay, text in untested if replay.source not in tested]
+    return actions, list(dict.fromkeys(notes)), warnings
+
+
+def _start_key(replay: Replay, used: Sequence[Replay], context: EventContext) -> str:
+    """Return the key for `--set` that moves the start of a trace, on one of its links at least."""
+    if len(used) == 1:
+        return "link.trace_start_s"
+    return f"link.{'-'.join(context.joints[board] for board in replay.pairs[0])}.trace_start_s"
 
 
 def _with_steps(scheduled: list[Timed], steps: Sequence[TraceStep]) -> list[Timed]:

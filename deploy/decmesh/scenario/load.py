@@ -163,6 +163,8 @@ def event_context_of(scenario: Scenario) -> EventContext:
         sockets=scenario.sockets,
         read_module=lambda keys: read_module(keys, tick_ms),
         two_legs=scenario.has_two_legs,
+        ready_ms=scenario.rig.link_ready_ms,
+        has_bus=scenario.bus is not None,
     )
 
 
@@ -286,7 +288,11 @@ def _resolve(
     if body is not None:
         context = with_two_legs(context, table.failsafe)
     network = network_of(structure_from(table.board), table.network.resolved(context.joints))
-    context = context._replace(adjacency=with_links(context.adjacency, network.spare_links))
+    context = context._replace(
+        adjacency=with_links(context.adjacency, network.spare_links),
+        ready_ms=table.network.ready_ms,
+        has_bus=resolve_bus(table.bus) is not None,
+    )
     link_faults, events, link_schedule, late_plugs, leader_events = resolve_events(
         table.link, table.event, context
     )
@@ -354,6 +360,7 @@ def _rig(table: ScenarioTable, sources: dict[str, Source]) -> RigSettings:
         requirements=tuple(table.require),
         allow=tuple(table.allow),
         tolerate=table.tolerate,
+        link_ready_ms=table.network.ready_ms,
         sources=_module_paths(sources),
         commands={board.joint: tuple(board.command) for board in table.board if board.command},
         firmware={board.joint: path for board in table.board if (path := firmware_path(board))},

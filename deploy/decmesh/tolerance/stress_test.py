@@ -8,9 +8,9 @@ from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.launch.emulation import check_emulation, reject_serial_chips
 from decmesh.metrics.failsafe import RULES_ADVICE
 from decmesh.metrics.judging.requirements import check_in_process, check_requirements
+from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.messages.link_notes import SHORTER_BURSTS
 from decmesh.scenario.reading import WrittenScenario
-from decmesh.scenario.ticks import rounding_notes
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.claim_verdicts import ClaimVerdicts
 from decmesh.tolerance.execution import Execution
@@ -224,7 +224,7 @@ class StressTest:
         """Yield a note for each link fault that is not tested as it was requested."""
         for claim in self.options.claims:
             if claim.unit == "time":
-                yield from rounding_notes(claim.kind, 1e3 * claim.limit, 1e3 * self.subject.tick_s)
+                yield from LinkTiming.of(self.scenario).notes(claim.kind, 1e3 * claim.limit)
         if not self.options.claims and shortens_bursts(self.scenario):
             yield SHORTER_BURSTS
 

@@ -10,6 +10,7 @@ import decmesh
 from decmesh.metrics.injected.link_history import LinkHistory
 from decmesh.metrics.injected.lost_events import event_warnings
 from decmesh.recording.as_scenario import saved_scenario
+from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.load import load
 from decmesh.scenario.messages.link_notes import link_notes
 from decmesh.scenario.reading import read_scenario, tree_of
@@ -165,7 +166,10 @@ def test_a_stationary_trace_is_rarely_a_lost_event(loss: float) -> None:
         rows = ((i / 100, random.expovariate(0.5), random.random() < loss) for i in range(2000))
         return Trace(tuple(map(Sample._make, rows)), 20.0)
 
-    assert sum(bool(untested_part(trace(Random(seed)), 10_000, 1.0)) for seed in range(20)) <= 1
+    assert (
+        sum(bool(untested_part(trace(Random(seed)), 10_000, LinkTiming(1.0))) for seed in range(20))
+        <= 1
+    )
 
 
 def test_a_rest_without_a_change_has_no_note() -> None:
@@ -203,10 +207,10 @@ def test_merging_keeps_the_longest_delay_and_is_idempotent(seed: int) -> None:
     random = Random(seed)
     times_s = [0.0, *sorted(random.uniform(0, 0.2) for _ in range(60))]
     samples = [Sample(at, random.randrange(32), random.choice([0, 0, 0.5])) for at in times_s]
-    steps, _ = trace_steps(Trace(tuple(samples)), 300, 1.0, 4)
+    steps, _ = trace_steps(Trace(tuple(samples)), 300, LinkTiming(1.0), 4)
     assert max(state.delay_ticks for _, state in steps) == max(each.delay_ms for each in samples)
     rows = [[tick / 1e3, state.delay_ticks, state.loss] for tick, state in steps]
-    assert trace_steps(read_trace(rows), 300, 1.0, 4)[0] == steps
+    assert trace_steps(read_trace(rows), 300, LinkTiming(1.0), 4)[0] == steps
 
 
 def test_a_path_is_relative_to_the_file_that_contains_it() -> None:

@@ -14,7 +14,7 @@ from decmesh.failure import FailedError
 from decmesh.launch.status import render_status
 from decmesh.scenario.pushes import directed_push
 from decmesh.scenario.schema.fault_amount import WEAK_SHARE, Amount, amount_of
-from decmesh.scenario.ticks import ResolutionError, rounding_notes, ticks_up
+from decmesh.scenario.ticks import ResolutionError
 from protocol.process.exit_codes import ExitCode
 from protocol.process.shares import fraction
 from protocol.robot import events
@@ -182,14 +182,16 @@ def delay(
 
     def command(status: "RobotStatus") -> Command:
         from decmesh.launch.control_client import link_pairs
+        from decmesh.scenario.link_delays import LinkTiming
 
         pairs, tick_ms = link_pairs(link, status, one_way=one_way), 1e3 * status.tick_s
-        ticks = ticks_up(1e3 * delay_s, tick_ms)
+        timing = LinkTiming(tick_ms, status.ready_ms, status.bus is not None)
+        ticks = timing.late_ticks(1e3 * delay_s)
         if delay_s < 0.0 or ticks > DELAY_TICKS_MAX:
             raise typer.BadParameter(
                 f"delay {time!r} must be 0 to {DELAY_TICKS_MAX * tick_ms:g} ms"
             )
-        for note in rounding_notes("delay", 1e3 * delay_s, tick_ms):
+        for note in timing.notes("delay", 1e3 * delay_s):
             (log if PAGE_OUTPUT.get() is None else print_reply)(note)
         return events.LinkChange(pairs, {"delay_ticks": float(ticks)})
 

@@ -11,9 +11,9 @@ import typer
 
 from decmesh.cli.options.quantities import parse_share
 from decmesh.cli.terminal import log
+from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.messages.link_overrides import link_override_notes, override_times
 from decmesh.scenario.option_setting import OptionSetting
-from decmesh.scenario.ticks import ticks_up
 from protocol.process.durations import exact_seconds
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.link_traces import written_events
@@ -231,7 +231,7 @@ def _replaced_notes(
             continue
         unit = 1e3 * scenario.run.tick_s if flag == "--delay" else 1.0
         actual = [unit * getattr(link, LINK_PARAMETERS[flag]) for link in links]
-        applied = unit * ticks_up(value, unit) if flag == "--delay" else value
+        applied = unit * LinkTiming.of(scenario).late_ticks(value) if flag == "--delay" else value
         is_replaced = actual and not any(math.isclose(each, applied) for each in actual)
         if is_replaced and (not only_milder or min(actual) < value):
             yield f"{flag} {text} has no effect, because --set overrides it on every link"

@@ -2,12 +2,14 @@
 
 import json
 import math
-from collections.abc import Callable, Container, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from pathlib import Path
+from types import MappingProxyType
 from typing import Any, NamedTuple, assert_never
 
 from pydantic import BaseModel
 
+from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.pushes import directed_push
 from decmesh.scenario.schema.event_tables import (
     AnyEvent,
@@ -33,8 +35,7 @@ from decmesh.scenario.schema.fault_amount import WEAK_SHARE
 from decmesh.scenario.schema.segment_tables import segment_of
 from decmesh.scenario.schema.sensor_faults import fault_amount
 from decmesh.scenario.schema.stimulus_tables import Amplitude, resolve_stimulus
-from decmesh.scenario.ticks import ResolutionError, require_whole_ticks, rounding_notes, ticks_up
-from decmesh.scenario.traces.files import read_trace
+from decmesh.scenario.ticks import ResolutionError, require_whole_ticks
 from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot import events
 from protocol.robot.biped import CHAIN_JOINTS, LEGS, PITCH_JOINTS, SEGMENTS, SIDES
@@ -46,7 +47,7 @@ from protocol.robot.leader_events import LeaderCommand, RoleCommand, role_names
 from protocol.robot.link_stack import PERMANENT, FaultStart, timed_fault
 from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.sensors import ALL, OK
-from protocol.robot.structure import Adjacency
+from protocol.robot.structure import Adjacency, all_pairs
 
 
 class EventContext(NamedTuple):
@@ -71,6 +72,15 @@ class EventContext(NamedTuple):
     """
     two_legs: bool = False
     """Whether a name without a side, such as knee, means that of both legs."""
+    ready_ms: float | None = None
+    has_bus: bool = False
+    delays_ms: Mapping[tuple[int, int], set[float]] = MappingProxyType({})
+    """The delays of each directed link, to which a jitter adds; 0 if it can have none."""
+
+    @property
+    def timing(self) -> LinkTiming:
+        """The conversion of link delays to ticks."""
+        return LinkTiming(self.tick_ms, self.ready_ms, self.has_bus)
 
 
 def directed_pairs(
@@ -109,14 +119,18 @@ def directed_pairs(
     return (forward,) if one_way else (forward, reverse)
 
 
-def link_parameters(table: LinkFaultTable, context: EventContext) -> dict[str, float]:
+def link_parameters(table: LinkFaultTable, pairs: Pairs, context: EventContext) -> dict[str, float]:
     """Convert a fault table's values to the names and units of `events.LinkParameters`."""
     parameters = {}
     for name, value in table.model_dump(include=set(LinkFaultTable.model_fields)).items():
         if value is None:
             continue
         if name.endswith("_ms"):
-            ticks = ticks_up(value, context.tick_ms)
+            ticks = (
+                _jitter_ticks(table, pairs, context)
+                if name == "jitter_ms"
+                else context.timing.late_ticks(value)
+            )
             if ticks > DELAY_TICKS_MAX:
                 raise ResolutionError(
                     f"{name}: {ticks} ticks exceed the limit of {DELAY_TICKS_MAX}"
@@ -127,11 +141,30 @@ def link_parameters(table: LinkFaultTable, context: EventContext) -> dict[str, f
     return parameters
 
 
-def rounded_delays(table: BaseModel, tick_ms: float) -> Iterator[str]:
-    """Yield a note for each value of a table that `link_parameters` rounds up."""
-    if isinstance(table, LinkFaultTable | DelayTable):
-        yield from rounding_notes("delay", table.delay_ms or 0.0, tick_ms)
-        yield from rounding_notes("jitter", table.jitter_ms or 0.0, tick_ms)
+def _jitter_ticks(table: LinkFaultTable | DelayTable, pairs: Pairs, context: EventContext) -> int:
+    """Return the jitter in ticks. A table's own delay ends with it, so it is never without one."""
+    links = pairs or all_pairs(context.adjacency)
+    delays_ms = {delay for pair in links for delay in context.delays_ms.get(pair, (0.0,))}
+    if table.delay_ms is not None:
+        delays_ms = delays_ms - {0.0} | {table.delay_ms}
+    return context.timing.jitter_ticks(table.jitter_ms or 0.0, delays_ms or {0.0})
+
+
+def table_pairs(
+    table: InitialLinkFaultTable | LinkFaultEventTable | DelayTable, context: EventContext
+) -> Pairs:
+    """Return all directed links of a table. Raises `ResolutionError`."""
+    pairs = directed_pairs(table.link, context.joints, context.adjacency, one_way=table.one_way)
+    return pairs or tuple(all_pairs(context.adjacency))
+
+
+def rounded_delays(table: BaseModel, context: EventContext) -> Iterator[str]:
+    """Yield a note for each value of a table that `link_parameters` rounds."""
+    if isinstance(table, InitialLinkFaultTable | LinkFaultEventTable | DelayTable):
+        yield from context.timing.notes("delay", table.delay_ms or 0.0)
+        if table.jitter_ms:
+            ticks = _jitter_ticks(table, table_pairs(table, context), context)
+            yield from context.timing.notes("jitter", table.jitter_ms, ticks)
 
 
 def initial_link_change(
@@ -139,9 +172,7 @@ def initial_link_change(
 ) -> tuple[Pairs, events.LinkChange | None]:
     """Resolve a `[[link]]` table to its links and its fault, if it sets any parameter."""
     pairs = directed_pairs(table.link, context.joints, context.adjacency, one_way=table.one_way)
-    if table.trace is not None:
-        read_trace(table.trace)  # Its errors are reported with those of the other tables.
-    if not (changes := link_parameters(table, context)):
+    if not (changes := link_parameters(table, pairs, context)):
         return pairs, None
     return pairs, _permanent(events.LinkChange(pairs, changes), protected=table.protected)
 
@@ -374,7 +405,7 @@ def _link_actions(
 ) -> list[tuple[int, Command]]:
     """Return the start of a link fault and, if it has a duration, its end."""
     pairs = directed_pairs(event.link, context.joints, context.adjacency, one_way=event.one_way)
-    values = {"cut": 1.0} if isinstance(event, CutTable) else link_parameters(event, context)
+    values = {"cut": 1.0} if isinstance(event, CutTable) else link_parameters(event, pairs, context)
     _check(change := events.LinkChange(pairs, values), context, "do")
     if event.duration_s is None:
         return [(tick, _permanent(change, protected=event.protected))]

@@ -41,9 +41,9 @@ class LinkFaultTable(BaseModel):
     burst_loss: Probability | None = None
     """Probability that a frame is lost in a burst."""
     delay_ms: Milliseconds | None = None
-    """Fixed delay of every frame, rounded up to ticks."""
+    """Fixed delay of every frame, [in ticks](fault-reference.md#delays-in-ticks)."""
     jitter_ms: Milliseconds | None = None
-    """Maximum additional delay per frame (uniform), rounded up to ticks."""
+    """Maximum additional delay per frame (uniform), in ticks as the delay is."""
     duplicate: Probability | None = None
     """Probability that a frame is duplicated."""
     reorder: Probability | None = None
@@ -65,7 +65,16 @@ class InitialLinkFaultTable(LinkFaultTable):
     protected: bool = False
     """Whether the fault lasts despite `heal` and other faults."""
     trace: str | list[list[Annotated[float, Field(ge=0, le=1e10)]]] | None = None
-    """Measured delay and loss: a ping log, a CSV file, or rows of time_s, delay_ms and loss."""
+    """Measured delay and loss: a log of ping, fping or z_ping, a CSV file, or rows of time_s,
+    delay_ms and loss."""
+    trace_start_s: Annotated[float, Field(ge=0, le=1e9)] | None = None
+    """The time in the trace at which the run starts. Default: 0."""
+    trace_column: Annotated[str, Field(min_length=1, max_length=200)] | None = None
+    """The delay column of a CSV trace. Default: the one with a known name."""
+    trace_unit: Literal["s", "ms", "us", "ns"] | None = None
+    """The unit of that column. Default: the end of its name, or ms."""
+    trace_round_trip: bool | None = None
+    """Whether that column is a round trip, and is halved. Default: by its name."""
 
 
 class EventTable(BaseModel):
@@ -147,7 +156,7 @@ class DelayTable(NamedLinkFaultTable):
     delay_ms: Milliseconds = Field(validation_alias=AliasChoices("delay_ms", "time_ms"))
     """Fixed delay of every frame, rounded up to ticks. The key may also be written `time_ms`."""
     jitter_ms: Milliseconds | None = None
-    """Maximum additional delay per frame (uniform), rounded up to ticks."""
+    """Maximum additional delay per frame (uniform), in ticks as the delay is."""
 
 
 class PushTable(EventTable):

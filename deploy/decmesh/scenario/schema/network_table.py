@@ -1,6 +1,6 @@
-"""The `[network]` table: spare cables, and the detection of absent neighbours."""
+"""The `[network]` table: spare cables, the timing of frames, and absent neighbours."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Annotated
 
 from pydantic import Field
@@ -12,7 +12,7 @@ from protocol.robot.network import MESH_BOARDS_MAX, Link
 
 
 class NetworkTable(StrictTable):
-    """Spare cables, and the detection of absent neighbours."""
+    """Spare cables, the timing of frames, and the detection of absent neighbours."""
 
     spare_links: Annotated[
         list[Annotated[str, Field(max_length=200)]], Field(max_length=MESH_BOARDS_MAX)
@@ -22,6 +22,22 @@ class NetworkTable(StrictTable):
     neighbour_timeout_ms: Annotated[float, Field(gt=0.0, le=60_000.0)] | None = None
     """A board takes a neighbour for [absent](network.md#detect-an-absent-neighbour) after this long
     without a frame. Default: it knows at once, as with a detect pin."""
+    ready_ms: Annotated[float, Field(ge=0.0, le=100.0)] | None = None
+    """Computing time from the start of a tick until its frames leave; less than a tick. A
+    [delay](fault-reference.md#delays-in-ticks) makes a frame late only if it then misses the next
+    tick. Default: every delay is rounded up to ticks."""
+
+    def ready_conflicts(self, tick_ms: float, *, has_bus: bool) -> Iterator[str]:
+        """Yield the errors of `ready_ms`."""
+        if self.ready_ms is None:
+            return
+        if has_bus:
+            yield (
+                "network.ready_ms: cannot be combined with [bus], on which link delays add whole"
+                " ticks; remove the key, and set bus.ready_ms"
+            )
+        elif round(self.ready_ms * 1e6) >= round(tick_ms * 1e6):
+            yield f"network.ready_ms: {self.ready_ms:g} must be less than a tick of {tick_ms:g} ms"
 
     def timeout_ticks(self, tick_ms: float) -> int:
         """Return the neighbour timeout, or 0 without one. Raises `ResolutionError`."""

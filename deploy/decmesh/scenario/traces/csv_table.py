@@ -9,11 +9,13 @@ import re
 from collections.abc import Container, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
+from typing import NamedTuple
 
+from decmesh.scenario.traces.csv_losses import failed_rows, several_hosts, with_missing_numbers
 from decmesh.scenario.traces.gaps import gap_notes, with_missing_rows
 from decmesh.scenario.traces.samples import SAMPLES_MAX, Sample, Trace, repeating
 from decmesh.tabular.number_table import NumberTable, is_number, parse_named_table
-from decmesh.tabular.table_rows import TableError, TableRow, column_key
+from decmesh.tabular.table_rows import TableError, TableRow, column_key, leading, lines_of
 
 UNITS_S = {"s": 1.0, "sec": 1.0, "seconds": 1.0, "ms": 1e-3, "msec": 1e-3, "ns": 1e-9}
 UNITS_S |= dict.fromkeys(("us", "usec", "µs", "μs"), 1e-6)
@@ -23,6 +25,8 @@ FLAGS = {"": "0", "false": "0", "no": "0", "true": "1", "yes": "1"}
 UNIX_TIME_S_MIN = 1e9
 TIME_S_MAX = 1e9
 _LOSS = re.compile("loss|lost|drop")
+_MINUS_ONE = re.compile(r"-1[.,]0*")
+_ROUND_TRIP = re.compile("rtt|round_?trip|ping")
 _PERCENT = re.compile("%|percent|pct", re.IGNORECASE)
 
 
@@ -37,27 +41,70 @@ TIMES = _with_units("time", "timestamp", "t", "ts", "elapsed", "datetime")
 DELAYS = _with_units("delay", "latency", "one_way_delay", "owd", *ROUND_TRIPS)
 
 
-def parse_csv_table(text: str) -> Trace:
+class DelayColumn(NamedTuple):
+    """The user's choices, which take priority over the header."""
+
+    name: str | None = None
+    unit: str | None = None
+    is_round_trip: bool | None = None
+
+
+def parse_csv_table(text: str, choice: DelayColumn) -> Trace:
     """Convert a table with a header. Raises `TableError`."""
-    table = parse_named_table(text, DELAYS, SAMPLES_MAX, has_gaps=True)
+    delay_keys = DELAYS if choice.name is None else _with_units(column_key(choice.name))
+    table = parse_named_table(text, delay_keys, SAMPLES_MAX, has_gaps=True)
     if table is None:
-        raise TableError("expected the output of ping, or CSV with a header like time_s,delay_ms")
+        raise _unknown_header(text, choice)
     table = _with_unit_row(table)
     if not table.rows:
         raise TableError("the table has no rows; add one per sample")
     notes: list[str] = []
-    times_s = _times_s(table, _column(table, TIMES, "time_s"), notes)
-    loss_keys = set(filter(_LOSS.search, map(column_key, table.names)))
-    losses = (
-        _losses(table, _column(table, loss_keys, "loss")) if loss_keys else [0.0] * len(times_s)
-    )
-    delays_ms = _delays_ms(table, _column(table, DELAYS, "delay_ms"), notes)
+    keys = list(map(column_key, table.names))
+    if choice.name is not None and column_key(choice.name) in keys:
+        delay_keys = {column_key(choice.name): None}
+    delay = _column(table, delay_keys, "delay_ms", "choose it with trace_column")
+    time = _column(table, TIMES.keys() - {keys[delay]}, "time_s", "rename the columns")
+    unused = set(range(len(keys))) - {time, delay}
+    hosts = list(several_hosts(table, unused))
+    try:
+        times_s = _times_s(table, time, notes)
+    except TableError as error:
+        raise TableError("; ".join([str(error), *hosts])) from error
+    losses = [0.0] * len(times_s)
+    if loss_keys := set(filter(_LOSS.search, keys)) - {keys[delay]}:
+        unused.discard(loss := _column(table, loss_keys, "loss", "rename the others"))
+        losses = _losses(table, loss)
+    failed = failed_rows(table, delay, unused, notes)
+    delays_ms = _delays_ms(table, delay, choice, failed, notes)
     samples = [
-        Sample(time_s, delay_ms or 0.0, 1.0 if delay_ms is None else loss)
-        for time_s, delay_ms, loss in zip(times_s, delays_ms, losses, strict=True)
+        Sample(time_s, delay_ms or 0.0, 1.0 if delay_ms is None else probability)
+        for time_s, delay_ms, probability in zip(times_s, delays_ms, losses, strict=True)
     ]
+    if not hosts:
+        samples = with_missing_numbers(table, samples, unused, notes)
     samples = with_missing_rows(samples, notes)
-    return repeating(samples, [*notes, *gap_notes(samples)])
+    if names := [repr(table.names[i][:40] or i + 1) for i in sorted(unused)]:
+        notes.append(f"unused column{'s' * (len(names) > 1)}: {', '.join(names)}")
+    return repeating(samples, [*notes, *hosts, *gap_notes(samples)])
+
+
+def _unknown_header(text: str, choice: DelayColumn) -> TableError:
+    lines = [line for line in leading(lines_of(text, SAMPLES_MAX)) if not line.is_comment]
+    expected = "the output of ping, fping or z_ping, or CSV with a header like time_s,delay_ms"
+    if not lines:
+        return TableError(f"the file is empty; expected {expected}")
+    timed = (
+        line for line in lines if TIMES.keys() & map(column_key, re.split("[,;|\t]", line.text))
+    )
+    header = repr(next(timed, lines[0]).text.strip()[:200])
+    if choice.name is not None:
+        return TableError(
+            f"the header {header} has no column {choice.name!r}; correct trace_column"
+        )
+    return TableError(
+        f"the header {header} has no known delay column; set trace_column to its name, or rename"
+        f" it rtt_ms for a round trip or delay_ms for one way; expected {expected}"
+    )
 
 
 def _with_unit_row(table: NumberTable) -> NumberTable:
@@ -74,12 +121,12 @@ def _with_unit_row(table: NumberTable) -> NumberTable:
     return replace(table, names=names, rows=table.rows[1:])
 
 
-def _column(table: NumberTable, keys: Container[str], example: str) -> int:
+def _column(table: NumberTable, keys: Container[str], example: str, fix: str) -> int:
     found = [index for index, name in enumerate(table.names) if column_key(name) in keys]
     if len(found) != 1:
         raise TableError(
             f"the header {','.join(table.names)[:80]!r} has {len(found)} columns like {example};"
-            " expected one"
+            f" expected one, so {fix}"
         )
     return found[0]
 
@@ -114,26 +161,37 @@ def _date_s(table: NumberTable, row: int, column: int) -> float:
     return date.replace(tzinfo=date.tzinfo or UTC).timestamp()
 
 
-def _delays_ms(table: NumberTable, column: int, notes: list[str]) -> list[float | None]:
+def _delays_ms(
+    table: NumberTable, column: int, choice: DelayColumn, failed: set[int], notes: list[str]
+) -> list[float | None]:
     """Return the one-way delays; None for a row without a reply."""
     name, key = table.names[column], column_key(table.names[column])
     cells = [row.cell(column) for row in table.rows]
-    values = _numbers(table, column, ["0" if cell.lower() in NO_REPLY else cell for cell in cells])
-    if (unit_s := DELAYS[key]) is None:
+    for row, cell in enumerate(cells):
+        is_invalid = row in failed and (cell.startswith("-") or not is_number(cell))
+        if is_invalid or cell.lower() in NO_REPLY or _MINUS_ONE.fullmatch(cell):
+            cells[row] = ""
+    values = _numbers(table, column, [cell or "0" for cell in cells])
+    unit_s = UNITS_S.get(choice.unit or key.rpartition("_")[2]) or DELAYS.get(key)
+    if unit_s is None:
         if 0.0 < max(values) < 1.0:
-            raise TableError(f"the unit of {name!r} is ambiguous; name it {key}_ms or {key}_s")
-        notes.append(f"{name!r} is read as milliseconds; otherwise name it {key}_s or {key}_us")
-    if key.startswith(ROUND_TRIPS) and not all(map(float.is_integer, values)):
-        if any(
-            is_number(cell) and cell != "-1" and not value
-            for cell, value in zip(cells, values, strict=True)
-        ):
+            raise TableError(
+                f"the unit of {name!r} is ambiguous; name it {key}_ms or {key}_s, or set trace_unit"
+            )
+        notes.append(f"{name!r} is read as milliseconds; otherwise set trace_unit")
+    if (is_round_trip := choice.is_round_trip) is None:
+        is_round_trip = _ROUND_TRIP.search(key) is not None
+        if key not in DELAYS:
+            kind = "a round trip" if is_round_trip else "a one-way delay"
+            notes.append(f"{name!r} is read as {kind}; otherwise set trace_round_trip")
+    if is_round_trip and not all(map(float.is_integer, values)):
+        if any(cell and not value for cell, value in zip(cells, values, strict=True)):
             notes.append("a round trip of exactly 0 counts as a loss")
         cells = [cell if value else "" for cell, value in zip(cells, values, strict=True)]
-    factor = 1e3 * (unit_s or 1e-3) / (2 if key.startswith(ROUND_TRIPS) else 1)
+    factor = 1e3 * (unit_s or 1e-3) / (2 if is_round_trip else 1)
     return [
-        None if cell.lower() in NO_REPLY else value * factor
-        for cell, value in zip(cells, values, strict=True)
+        value * factor if cell and row not in failed else None
+        for row, (cell, value) in enumerate(zip(cells, values, strict=True))
     ]
 
 

@@ -7,13 +7,22 @@ from pathlib import Path
 from typing import Any
 
 from decmesh.scenario.ticks import ResolutionError
-from decmesh.scenario.traces.csv_table import parse_csv_table
+from decmesh.scenario.traces.csv_table import DelayColumn, parse_csv_table
+from decmesh.scenario.traces.fping_log import is_fping_log, parse_fping_log
 from decmesh.scenario.traces.ping_log import is_ping_log, parse_ping_log
 from decmesh.scenario.traces.samples import SAMPLES_MAX, Sample, Trace
+from decmesh.scenario.traces.z_ping_log import is_z_ping_log, parse_z_ping_log
 from decmesh.tabular.table_rows import TableError, lines_of, read_table_text
 
 FILES_CACHED = 8
 """A search resolves its scenario once per run."""
+FROM_HEADER = DelayColumn()
+LOGS = (
+    (is_z_ping_log, parse_z_ping_log),
+    (is_fping_log, parse_fping_log),
+    (is_ping_log, parse_ping_log),
+)
+_ONLY_CSV = "trace_column, trace_unit and trace_round_trip apply only to a CSV file; remove them"
 
 
 def with_trace_paths(tree: dict[str, Any], convert: Callable[[str], object]) -> dict[str, Any]:
@@ -29,13 +38,15 @@ def with_trace_paths(tree: dict[str, Any], convert: Callable[[str], object]) -> 
     return tree | {"link": links}
 
 
-def read_trace(source: str | Sequence[Sequence[float]]) -> Trace:
+def read_trace(source: str | Sequence[Sequence[float]], column: DelayColumn = FROM_HEADER) -> Trace:
     """Read a file, or convert rows of time, delay and loss. Raises `ResolutionError`."""
     if not isinstance(source, str):
+        if column != FROM_HEADER:
+            raise ResolutionError(f"trace: {_ONLY_CSV}")
         return _from_rows(source)
     try:
         if Path(source).is_file():
-            return _parse(read_table_text(Path(source)))
+            return _parse(read_table_text(Path(source)), column)
     except OSError as error:
         raise ResolutionError(f"trace: {source} cannot be read: {error.strerror}") from error
     except TableError as error:
@@ -44,9 +55,14 @@ def read_trace(source: str | Sequence[Sequence[float]]) -> Trace:
 
 
 @lru_cache(maxsize=FILES_CACHED)
-def _parse(text: str) -> Trace:
+def _parse(text: str, column: DelayColumn) -> Trace:
     lines = lines_of(text, SAMPLES_MAX)
-    return parse_ping_log(lines) if is_ping_log(lines) else parse_csv_table(text)
+    for is_log, parse in LOGS:
+        if is_log(lines):
+            if column != FROM_HEADER:
+                raise TableError(_ONLY_CSV)
+            return parse(lines)
+    return parse_csv_table(text, column)
 
 
 def _from_rows(rows: Sequence[Sequence[float]]) -> Trace:

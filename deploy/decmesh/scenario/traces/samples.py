@@ -1,5 +1,6 @@
 """The measurements of one link, in any file format."""
 
+from bisect import bisect
 from collections.abc import Sequence
 from itertools import pairwise
 from typing import NamedTuple
@@ -25,6 +26,22 @@ class Trace(NamedTuple):
     """The time after which the trace repeats; None if its last sample lasts."""
     notes: tuple[str, ...] = ()
     """The assumptions with which the file was read."""
+
+    def from_time(self, start_s: float) -> "Trace":
+        """Return the trace from `start_s` on. If it repeats, the earlier part follows its end."""
+        if not start_s:
+            return self
+        first = bisect(self.samples, start_s, key=lambda sample: round(sample.time_s, 9)) - 1
+        parts = [(self.samples[first + 1 :], -start_s)]
+        if self.duration_s:
+            earlier = (each for each in self.samples if round(each.time_s, 9) < start_s)
+            parts.append((tuple(earlier), self.duration_s - start_s))
+        shifted = (
+            Sample(round(time_s + shift_s, 9), delay_ms, loss)
+            for samples, shift_s in parts
+            for time_s, delay_ms, loss in samples
+        )
+        return self._replace(samples=(self.samples[first]._replace(time_s=0.0), *shifted))
 
 
 def median_low(values: Sequence[float]) -> float:

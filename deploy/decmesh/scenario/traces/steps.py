@@ -1,6 +1,6 @@
 """Convert a trace to the changes of a link in one run.
 
-Rule 1: a sample applies until the next. Its delay is rounded up, and is a loss beyond the limit.
+Rule 1: a sample applies until the next. Its delay becomes ticks, or a loss beyond the limit.
 Rule 2: a trace that is shorter than the run repeats.
 Rule 3: the plant executes one command per tick, so changes keep a minimum distance. Closer ones
         are merged to their longest delay and their mean loss.
@@ -14,6 +14,7 @@ from itertools import count, groupby, pairwise
 from math import inf
 from typing import NamedTuple
 
+from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.ticks import ResolutionError, ticks_up, whole_ticks
 from decmesh.scenario.traces.samples import Sample, Trace
 from protocol.arithmetic.functions import ordered_sum
@@ -22,6 +23,8 @@ from protocol.robot.events import DELAY_TICKS_MAX
 
 CHANGES_MAX = 20_000
 REPLAYED_SAMPLES_MAX = 500_000
+DISTANCE_TICKS_MIN = 4
+SHORT_TRACE_S = 60.0
 
 
 class State(NamedTuple):
@@ -39,16 +42,17 @@ class Step(NamedTuple):
 
 
 def trace_steps(
-    trace: Trace, ticks: int, tick_ms: float, distance_ticks: int
+    trace: Trace, ticks: int, timing: LinkTiming, distance_ticks: int
 ) -> tuple[list[Step], list[str]]:
     """Return the steps for a run of `ticks`, and notes on them. Raises `ResolutionError`."""
-    changes = list(_changes(trace, ticks + distance_ticks, tick_ms))
+    tick_ms = timing.tick_ms
+    changes = list(_changes(trace, ticks + distance_ticks, timing))
     windows = groupby(_merged(changes, distance_ticks), key=lambda step: step.state)
     merged = [next(alike) for _, alike in windows]
     steps = [step for step in merged if step.tick < ticks]
     if len(steps) > CHANGES_MAX:
         raise _too_long(f"{CHANGES_MAX:,} changes", steps[CHANGES_MAX].tick * tick_ms / 1e3)
-    notes = [*_notes(trace, steps, ticks, tick_ms), *trace.notes]
+    notes = [*_notes(trace, steps, ticks, timing), *trace.notes]
     if any(round(b[0]) - round(a[0]) < distance_ticks for a, b in pairwise(changes)):
         notes.append(
             f"changes within {distance_ticks * tick_ms:g} ms are merged to their longest delay"
@@ -64,18 +68,23 @@ def whole_ticks_s(time_s: float, tick_ms: float) -> float:
     return ticks_up(round(1e3 * time_s, 3), tick_ms) * tick_ms / 1e3
 
 
-def sample_state(sample: Sample, tick_ms: float) -> State:
+def is_short(length_s: float, tick_ms: float) -> bool:
+    """Return whether a run of this length is quick, and within the limit of changes."""
+    return length_s <= min(SHORT_TRACE_S, CHANGES_MAX * DISTANCE_TICKS_MIN * tick_ms / 1e3)
+
+
+def sample_state(sample: Sample, timing: LinkTiming) -> State:
     """Apply rule 1 to a sample."""
-    if sample.loss == 1.0 or _is_too_late(sample, tick_ms):
+    if sample.loss == 1.0 or _is_too_late(sample, timing):
         return State(1.0, 0.0)
-    return State(sample.loss, float(ticks_up(sample.delay_ms, tick_ms)))
+    return State(sample.loss, float(timing.late_ticks(sample.delay_ms)))
 
 
-def _is_too_late(sample: Sample, tick_ms: float) -> bool:
-    return round(sample.delay_ms / tick_ms, 9) > DELAY_TICKS_MAX
+def _is_too_late(sample: Sample, timing: LinkTiming) -> bool:
+    return timing.late_ticks(sample.delay_ms) > DELAY_TICKS_MAX
 
 
-def _changes(trace: Trace, ticks: int, tick_ms: float) -> Iterator[tuple[float, State]]:
+def _changes(trace: Trace, ticks: int, timing: LinkTiming) -> Iterator[tuple[float, State]]:
     """Yield each new state with its time in ticks, up to the first one after `ticks`."""
     previous, changed_at = None, 0
     for index in count():
@@ -85,9 +94,9 @@ def _changes(trace: Trace, ticks: int, tick_ms: float) -> Iterator[tuple[float, 
         time_s = repeat * (trace.duration_s or 0.0) + trace.samples[place].time_s
         if index > REPLAYED_SAMPLES_MAX:
             raise _too_long(f"{REPLAYED_SAMPLES_MAX:,} samples", time_s)
-        if (state := sample_state(trace.samples[place], tick_ms)) != previous:
+        if (state := sample_state(trace.samples[place], timing)) != previous:
             previous, changed_at = state, index
-            yield (time := round(1e3 * time_s / tick_ms, 6)), state
+            yield (time := round(1e3 * time_s / timing.tick_ms, 6)), state
             if time >= ticks:
                 return
 
@@ -134,22 +143,32 @@ def _median(steps: Sequence[Step], ticks: int) -> State:
     return State(0.0, 0.0)
 
 
-def _notes(trace: Trace, steps: Sequence[Step], ticks: int, tick_ms: float) -> Iterator[str]:
+def _notes(trace: Trace, steps: Sequence[Step], ticks: int, timing: LinkTiming) -> Iterator[str]:
+    tick_ms = timing.tick_ms
     run_s = round(ticks * tick_ms / 1e3, 9)
     used = [sample for sample in trace.samples if sample.time_s < run_s]
     answered = [sample for sample in used if sample.loss < 1.0]
-    timely = [sample for sample in answered if not _is_too_late(sample, tick_ms)]
+    timely = [sample for sample in answered if not _is_too_late(sample, timing)]
     facts = [counted(len(used), "sample")]
-    if delays := [step.state.delay_ticks * tick_ms for step in steps if step.state.loss < 1.0]:
-        is_rounded = any(whole_ticks(sample.delay_ms, tick_ms) is None for sample in timely)
-        extremes = " to ".join(f"{delay:g}" for delay in sorted({min(delays), max(delays)}))
-        facts.append(f"delay {extremes} ms{' (rounded up to whole ticks)' * is_rounded}")
+    is_rounded = timing.ready_ms is None and any(
+        whole_ticks(sample.delay_ms, tick_ms) is None for sample in timely
+    )
+    if late_ticks := [step.state.delay_ticks for step in steps if step.state.loss < 1.0]:
+        if timing.ready_ms is None or not timely:
+            delays = _extremes([late * tick_ms for late in late_ticks])
+            facts.append(f"delay {delays} ms{' (rounded up to whole ticks)' * is_rounded}")
+        else:
+            delays = _extremes([round(sample.delay_ms, 3) for sample in timely])
+            effect = (
+                f"up to {counted(int(max(late_ticks)), 'tick')}" if any(late_ticks) else "never"
+            )
+            facts.append(f"delay {delays} ms ({effect} late)")
     lengths = list(_lengths(steps, ticks))
     lost_ticks = ordered_sum(state.loss * length for state, length in lengths)
     facts.append(f"{100 * lost_ticks / ticks:.3g} % loss")
     if outages := [length for state, length in lengths if state.loss == 1.0]:
         facts.append(f"longest outage {max(outages) * tick_ms:,.9g} ms")
-    yield ", ".join(facts)
+    yield ", ".join(facts) + timing.advice * is_rounded
     if late := len(answered) - len(timely):
         yield (
             f"a delay above the boards' limit of {DELAY_TICKS_MAX * tick_ms:g} ms counts as a loss"
@@ -159,19 +178,26 @@ def _notes(trace: Trace, steps: Sequence[Step], ticks: int, tick_ms: float) -> I
         return
     length_s = whole_ticks_s(trace.duration_s, tick_ms)
     rest = trace.samples[len(used) :]
-    if any(sample_state(sample, tick_ms) != steps[-1].state for sample in rest):
+    if any(sample_state(sample, timing) != steps[-1].state for sample in rest):
+        fix = "link.trace_start_s selects another part"
+        if is_short(length_s, tick_ms):
+            fix = f"set run.duration_s={length_s:.9g} to use it all"
         yield (
             f"the run uses only the first {run_s:.9g} s of {length_s:.9g} s; the rest has delays"
             f" of up to {max(sample.delay_ms for sample in rest):.4g} ms and loss in"
             f" {sum(sample.loss > 0.0 for sample in rest):,} of {counted(len(rest), 'sample')};"
-            f" set run.duration_s={length_s:.9g} to use it all"
+            f" {fix}"
         )
     elif length_s < run_s:
         yield f"it lasts {length_s:.9g} s, and repeats to fill the run of {run_s:.9g} s"
 
 
+def _extremes(values: Sequence[float]) -> str:
+    return " to ".join(f"{value:g}" for value in sorted({min(values), max(values)}))
+
+
 def _too_long(limit: str, time_s: float) -> ResolutionError:
     return ResolutionError(
-        f"trace: the run exceeds the limit of {limit} after {time_s:.6g} s; reduce run.duration_s,"
-        " or measure less often"
+        f"trace: the run exceeds the limit of {limit} after {time_s:.6g} s; reduce run.duration_s"
+        " and select a part with trace_start_s, or measure less often"
     )

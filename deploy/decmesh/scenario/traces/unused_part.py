@@ -1,24 +1,32 @@
-"""Detect a trace whose worst part lies after the end of the run.
+"""Detect a trace whose worst part lies outside the run.
 
 The extremes of a random trace grow with its length. Each comparison therefore has a factor and a
 margin, which a stationary trace rarely exceeds.
+
+No run may cover all peaks of a long trace. They rank as outage, loss and delay: a run from a chosen
+start that contains one peak is conclusive despite those of lower rank. Each advice thus leads to a
+higher rank or to a verdict.
 """
 
 from bisect import bisect
 from collections.abc import Sequence
 from functools import lru_cache
 from itertools import accumulate, groupby, pairwise
+from math import floor
 from typing import NamedTuple
 
+from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.traces.files import FILES_CACHED
 from decmesh.scenario.traces.gaps import INTERVALS_MIN
 from decmesh.scenario.traces.samples import Sample, Trace
-from decmesh.scenario.traces.steps import sample_state, whole_ticks_s
+from decmesh.scenario.traces.steps import is_short, sample_state, whole_ticks_s
 
 WINDOW_S, WINDOW_SAMPLES = 1.0, 20
 OUTAGE_FACTOR, OUTAGE_MARGIN_S = 2.0, 0.025
 LOSS_FACTOR, LOSS_MARGIN = 1.5, 0.05
 DELAY_FACTOR, DELAY_MARGIN_TICKS = 1.5, 0.5
+LEAD_S, RECOVERY_S = 1.0, 1.0
+"""The times that an advised run has before and after the part."""
 
 
 class _Peak(NamedTuple):
@@ -26,39 +34,74 @@ class _Peak(NamedTuple):
     start_s: float
 
 
+class UnusedPart(NamedTuple):
+    """A part outside the run that is materially worse than the run."""
+
+    text: str
+    is_decisive: bool
+    """Whether it makes the run inconclusive."""
+
+
 @lru_cache(maxsize=FILES_CACHED)
-def untested_part(trace: Trace, ticks: int, tick_ms: float) -> str | None:
-    """Describe the part after the run and give the fix, if it is materially worse than the run."""
-    run_s, samples = round(ticks * tick_ms / 1e3, 9), trace.samples
-    if samples[-1].time_s < run_s:
+def untested_part(
+    trace: Trace,
+    ticks: int,
+    timing: LinkTiming,
+    start_s: float | None = None,
+    start_key: str = "link.trace_start_s",
+) -> UnusedPart | None:
+    """Describe the worst part that a run from `start_s` omits, with settings that include it."""
+    tick_ms, replayed = timing.tick_ms, trace.from_time(start_s or 0.0).samples
+    run_s = round(ticks * tick_ms / 1e3, 9)
+    if replayed[-1].time_s < run_s and (trace.duration_s or not start_s):
         return None
-    end_s = trace.duration_s or samples[-1].time_s + WINDOW_S
-    used = [sample for sample in samples if sample.time_s < run_s]
+    end_s = trace.duration_s or trace.samples[-1].time_s + WINDOW_S
+    used = [sample for sample in replayed if sample.time_s < run_s]
     # Sparse samples need a longer window. A few rows list changes, and are not random.
     sampled_s = run_s * WINDOW_SAMPLES / len(used) if len(used) >= INTERVALS_MIN else 0.0
-    window_s = min(max(WINDOW_S, sampled_s), run_s)
-    used_outage, used_loss, used_delay = _peaks(used, run_s, window_s, tick_ms)
-    outage, loss, delay = _peaks(samples, end_s, window_s, tick_ms)
-    if outage.value > OUTAGE_FACTOR * used_outage.value + OUTAGE_MARGIN_S:
-        part = f"outage of {outage.value:.4g} s from {outage.start_s:.6g} s"
-    elif loss.value > LOSS_FACTOR * used_loss.value + LOSS_MARGIN:
-        part = f"loss of {100 * loss.value:.3g} % from {loss.start_s:.6g} s"
-    elif delay.value > DELAY_FACTOR * used_delay.value + DELAY_MARGIN_TICKS:
-        part = f"mean delay of {delay.value * tick_ms:.3g} ms from {delay.start_s:.6g} s"
-    else:
-        return None
-    return (
-        f"its {part} was not tested, because the run ends at {run_s:.9g} s; set"
-        f" run.duration_s={whole_ticks_s(end_s, tick_ms):.9g}, or trim the trace"
+    window_s = min(max(WINDOW_S, sampled_s), run_s, end_s)
+    outage, loss, delay = peaks = _peaks(trace.samples, end_s, window_s, timing)
+    measures = (
+        (OUTAGE_FACTOR, OUTAGE_MARGIN_S, outage.value, f"outage of {outage.value:.4g} s"),
+        (LOSS_FACTOR, LOSS_MARGIN, window_s, f"loss of {100 * loss.value:.3g} %"),
+        (
+            DELAY_FACTOR,
+            DELAY_MARGIN_TICKS,
+            window_s,
+            f"mean delay of {delay.value * tick_ms:.3g} ms",
+        ),
     )
+    has_peak = False
+    for peak, in_run, (factor, margin, length_s, name) in zip(
+        peaks, _peaks(used, run_s, window_s, timing), measures, strict=True
+    ):
+        if peak.value > factor * in_run.value + margin:
+            if is_short(end_s, tick_ms) and (trace.duration_s or not start_s):
+                fix = f"run.duration_s={whole_ticks_s(end_s, tick_ms):.9g}"
+            else:
+                fix = _settings_around(peak.start_s, length_s, run_s, tick_ms, start_key)
+            text = (
+                f"its {name} from {peak.start_s:.6g} s was not tested, because the run covers"
+                f" {start_s or 0.0:.9g} s to {(start_s or 0.0) + run_s:.9g} s; set {fix}"
+            )
+            return UnusedPart(text, is_decisive=start_s is None or not has_peak)
+        has_peak |= peak.value > margin and in_run.value >= peak.value - margin / 10
+    return None
+
+
+def _settings_around(part_s: float, length_s: float, run_s: float, tick_ms: float, key: str) -> str:
+    start_s = max(floor(10 * (part_s - LEAD_S)) / 10, 0.0)
+    needed_s = round(part_s - start_s + length_s + RECOVERY_S, 1)
+    longer = f" and run.duration_s={whole_ticks_s(needed_s, tick_ms):.9g}"
+    return f"{key}={start_s:.9g}{longer * (needed_s > run_s)}"
 
 
 def _peaks(
-    samples: Sequence[Sample], end_s: float, window_s: float, tick_ms: float
+    samples: Sequence[Sample], end_s: float, window_s: float, timing: LinkTiming
 ) -> tuple[_Peak, _Peak, _Peak]:
     """Return the longest outage, and the highest mean loss and mean delay of a window."""
     times_s = [*(sample.time_s for sample in samples), end_s]
-    states = [sample_state(sample, tick_ms) for sample in samples]
+    states = [sample_state(sample, timing) for sample in samples]
     outage, first = _Peak(0.0, 0.0), 0
     for is_down, alike in groupby(state.loss == 1.0 for state in states):
         end = first + len(list(alike))

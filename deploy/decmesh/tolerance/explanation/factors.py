@@ -11,6 +11,7 @@ from decmesh.metrics.judging.durations import lasting_end
 from decmesh.scenario.inverse_events import pairs_of
 from decmesh.scenario.schema.event_tables import LinkFaultTable, PushTable
 from decmesh.scenario.schema.units import Table, duration
+from decmesh.scenario.traces.replays import OPTIONS
 from protocol.robot.leader_events import role_names
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensor_stack import affected_sensors
@@ -91,7 +92,9 @@ class Factors:
 
     def _assign_repairs(self) -> None:
         active: dict[int, set[Part]] = {}
-        for number in sorted(range(len(self._tables)), key=self._start):
+        # These tables only configure a trace, so they stay as long as one does.
+        options = {i for i, table in enumerate(self._tables) if _only_configures_trace(table)}
+        for number in sorted(sorted({*range(len(self._tables))} - options), key=self._start):
             table, tick = self._tables[number], self._start(number)
             parts, is_factor = set(self._parts(table)), True
             for other in list(active) if _is_repair(table) else ():
@@ -105,7 +108,7 @@ class Factors:
                         self._repair_ticks[other] = tick
                         del active[other]
             if is_factor:
-                self._repairs[number] = set()
+                self._repairs[number] = set(options if "trace" in table else ())
                 if parts and not (_is_repair(table) or table.get("protected")):
                     active[number] = parts
 
@@ -137,6 +140,10 @@ def link_values(table: Table) -> dict[str, float]:
     aliases = {"probability": "loss", "time_ms": "delay_ms"}
     values = {aliases.get(key, key): value for key, value in table.items()}
     return {key: values[key] for key in LinkFaultTable.model_fields if key in values}
+
+
+def _only_configures_trace(table: Table) -> bool:
+    return bool(table.keys() & OPTIONS) and not ("trace" in table or link_values(table))
 
 
 def _is_repair(table: Table) -> bool:

@@ -22,8 +22,8 @@ from random import Random
 from typing import cast
 
 from decmesh.metrics.injected.motor_faults import default_limit_nm, limit_key
+from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.messages.link_notes import SHORTER_BURSTS
-from decmesh.scenario.ticks import ticks_up
 from decmesh.tolerance.plans.claims import Claim, invalid_claim
 from decmesh.tolerance.plans.fault_tables import shortens_bursts
 from decmesh.tolerance.plans.faults import (
@@ -92,7 +92,7 @@ class ImpairmentSpace:
         return []
 
     def _plan(self, share: float, seed_offset: int) -> Plan:
-        level = _steps(share, self.limit) if self.kind == "jitter" else _part(share, self.limit)
+        level = (_delay_ticks if self.kind == "jitter" else _part)(share, self.limit)
         return Plan(seed_offset=seed_offset, impairment=Impairment(self.kind, level))
 
 
@@ -213,7 +213,7 @@ class TimedSpace:
             share = round(1.0 - severity * (1.0 - limit), 3)
             fault = fault._replace(value=limit if severity == 1.0 else max(share, limit))
         elif kind == "delay":
-            fault = fault._replace(value=_steps(severity, limit))
+            fault = fault._replace(value=_delay_ticks(severity, limit))
         elif kind == "flap":
             shortest, longest = _flap_periods(tick_s)
             ticks = shortest + _steps(severity, limit - shortest)
@@ -238,7 +238,7 @@ def claim_space(claim: Claim, subject: Subject) -> ClaimSpace:
     if claim.kind == "motor-weak":
         _require_torque_limits(claim, scenario)
     if claim.unit in ("duration", "time"):
-        limit = _limit_ticks(claim, subject.tick_s)
+        limit = _limit_ticks(claim, scenario)
     if claim.kind in IMPAIRMENTS:
         return ImpairmentSpace(cast("ImpairmentKind", claim.kind), limit)
     return TimedSpace(subject, targets, limit)
@@ -255,10 +255,14 @@ def _require_torque_limits(claim: Claim, scenario: Scenario) -> None:
             raise invalid_claim(claim.text, problem)
 
 
-def _limit_ticks(claim: Claim, tick_s: float) -> int:
+def _limit_ticks(claim: Claim, scenario: Scenario) -> float:
+    """Return a time in ticks. With `network.ready_ms`, a delay keeps its fraction of a tick."""
+    tick_s, timing = scenario.run.tick_s, LinkTiming.of(scenario)
     ticks = floor(round(claim.limit / tick_s, 6))
     if claim.unit == "time":
-        ticks = ticks_up(1e3 * claim.limit, 1e3 * tick_s)
+        ticks = timing.late_ticks(1e3 * claim.limit)
+        if timing.ready_ms is not None and ticks <= DELAY_TICKS_MAX:
+            return round(claim.limit / tick_s, 9)
     fewest = _flap_periods(tick_s)[0] + 1 if claim.kind == "flap" else 1
     if ticks < fewest:
         shortest = f"{seconds(1e3 * fewest, tick_s):g}ms"
@@ -313,6 +317,11 @@ def _flap_periods(tick_s: float) -> tuple[int, int]:
 
 def _steps(share: float, ticks: float) -> int:
     return max(ceil(share * ticks), 1)
+
+
+def _delay_ticks(share: float, limit: float) -> float:
+    """Return a share of a delay or jitter in whole ticks, but at most the limit."""
+    return min(_steps(share, limit), limit)
 
 
 def _part(share: float, limit: float) -> float:

@@ -1,0 +1,69 @@
+"""The number of ticks by which a delay or a jitter makes a frame late.
+
+Rule 1: a frame is consumed in the first tick that starts at or after its arrival, and never in the
+        tick in which it was sent. It is on time if that is the next tick.
+Rule 2: a frame leaves `network.ready_ms` after the start of its tick. Without that key it leaves
+        at the end, so every delay is rounded up.
+Rule 3: jitter adds to the delay before rule 1 applies. A board draws whole ticks, so the jitter in
+        ticks is the most that it adds to any delay of its table's links.
+
+Boards get whole ticks either way. Frames, firmware and the tick loops do not depend on the key.
+"""
+
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from decmesh.scenario.ticks import rounding_notes, ticks_up
+from protocol.counts import counted
+from protocol.robot.scenario import Scenario
+
+READY_KEY = "network.ready_ms"
+
+
+class LinkTiming(NamedTuple):
+    """The times within which a robot's frames travel."""
+
+    tick_ms: float
+    ready_ms: float | None = None
+    has_bus: bool = False
+    """A bus uses up a part of the tick that differs by frame, so it excludes `ready_ms`."""
+
+    @classmethod
+    def of(cls, scenario: Scenario) -> "LinkTiming":
+        """Return the timing of a resolved scenario."""
+        tick_ms = float(f"{1e3 * scenario.run.tick_s:.12g}")
+        return cls(tick_ms, scenario.rig.link_ready_ms, scenario.bus is not None)
+
+    def late_ticks(self, delay_ms: float) -> int:
+        """Apply rules 1 and 2."""
+        if self.ready_ms is None:
+            return ticks_up(delay_ms, self.tick_ms)
+        return max(ticks_up(self.ready_ms + delay_ms, self.tick_ms) - 1, 0)
+
+    def jitter_ticks(self, jitter_ms: float, delays_ms: Iterable[float]) -> int:
+        """Apply rule 3 to a link that has at least one of these delays."""
+        if self.ready_ms is None:
+            return self.late_ticks(jitter_ms)
+        return max(self.late_ticks(ms + jitter_ms) - self.late_ticks(ms) for ms in delays_ms)
+
+    def written_ticks(self, late_ticks: float) -> float:
+        """Return a delay or jitter, in ticks, that resolves to `late_ticks` again."""
+        return late_ticks + 0.5 if late_ticks and self.ready_ms == 0.0 else late_ticks
+
+    @property
+    def advice(self) -> str:
+        """The end of a note on rounding up."""
+        return "" if self.has_bus else f"; set {READY_KEY} to use the rest of the tick"
+
+    def notes(self, name: str, time_ms: float, ticks: int | None = None) -> Iterator[str]:
+        """Yield a note if a delay, or a jitter of `ticks`, does not act as its value suggests."""
+        if self.ready_ms is None:
+            yield from (note + self.advice for note in rounding_notes(name, time_ms, self.tick_ms))
+            return
+        ticks = self.late_ticks(time_ms) if ticks is None else ticks
+        if round(time_ms / self.tick_ms, 9) != ticks:
+            late = f"a frame {'up to ' * (name == 'jitter')}{counted(ticks, 'tick')}"
+            yield (
+                f"with {READY_KEY} = {self.ready_ms:g}, a {name} of {time_ms:.10g} ms makes"
+                f" {late if ticks else 'no frame'} late"
+            )

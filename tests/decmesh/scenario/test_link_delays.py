@@ -1,0 +1,99 @@
+"""Delays below a tick, with `network.ready_ms`."""
+
+from pathlib import Path
+from random import Random
+
+import pytest
+
+import decmesh
+from decmesh.launch.twin import Twin
+from decmesh.recording.as_scenario import saved_scenario
+from decmesh.scenario.load import load
+from decmesh.scenario.messages.link_notes import link_notes
+from decmesh.scenario.reading import read_scenario
+from decmesh.tolerance.plans.claims import parse_claim
+from decmesh.tolerance.plans.subject import Subject
+from decmesh.tolerance.searches.claim_spaces import claim_space
+from plant_server.session.status import status
+from plant_server.session.watch import PlantWatch
+from protocol.robot.link_faults import LinkModel
+from protocol.robot.scenario import ScenarioError
+
+READY = "network.ready_ms=0.4"
+
+
+def missed_ticks(arrival_us: int, tick_us: int) -> int:
+    """Count the ticks that start before a frame of tick 0 has arrived."""
+    return sum(tick * tick_us < arrival_us for tick in range(1, 100))
+
+
+@pytest.mark.parametrize("seed", range(24))
+def test_frames_are_as_late_as_in_continuous_time(seed: int) -> None:
+    random = Random(seed)
+    tick_us = random.choice([500, 1000])
+    ready_us = random.randrange(0, tick_us, 100)
+    delay_us, jitter_us = random.randrange(0, 2500, 100), random.randrange(0, 1500, 100)
+    delay = random.choice([f"delay_ms={delay_us / 1e3}", f"trace=[[0,{delay_us / 1e3},0]]"])
+    settings = [f"link.{delay}", f"link.jitter_ms={jitter_us / 1e3}"]
+    random.shuffle(settings)
+    timing = [f"run.tick_ms={tick_us / 1e3}", f"network.ready_ms={ready_us / 1e3}"]
+    faults = load("paper", [*timing, *settings]).initial_link_parameters(0, 1)
+    link = LinkModel(seed=seed, sender=0, receiver=1, initial_faults=faults)
+    arrivals_us = range(ready_us + delay_us, ready_us + delay_us + jitter_us + 1, 50)
+    expected = {missed_ticks(arrival_us, tick_us) for arrival_us in arrivals_us}
+    assert {link.delivery(tick).late_ticks[0] for tick in range(200)} == expected
+
+
+def test_a_jitter_depends_only_on_the_delays_of_its_link() -> None:
+    settings = [READY, "link.knee-hip.delay_ms=0.5"]
+    settings += [f"link.{name}.jitter_ms=0.3" for name in ("ankle-knee", "knee-hip")]
+    scenario = load("paper", settings)
+    assert [scenario.initial_link_parameters(*p).jitter_ticks for p in ((0, 1), (1, 2))] == [0, 1]
+
+
+def test_the_note_names_the_key_unless_a_bus_excludes_it() -> None:
+    (note,) = link_notes(load("paper", ["link.delay_ms=0.01"]))
+    (on_bus,) = link_notes(load("paper", ["link.delay_ms=0.01", "bus.kind=can-fd"]))
+    assert "network.ready_ms" in note
+    assert "network.ready_ms" not in on_bus
+
+
+@pytest.mark.parametrize("settings", [["network.ready_ms=1"], [READY, "bus.kind=can-fd"]])
+def test_invalid_values_are_rejected(settings: list[str]) -> None:
+    with pytest.raises(ScenarioError, match=r"network\.ready_ms"):
+        load("paper", settings)
+
+
+def test_a_claim_is_tested_with_its_own_delay(tmp_path: Path) -> None:
+    (tmp_path / "robot.toml").write_text('extends = "paper"\nnetwork.ready_ms = 0.4')
+    subject = Subject(read_scenario(str(tmp_path / "robot.toml")), 1.0)
+    for kind in ("delay", "jitter"):
+        space = claim_space(parse_claim(f"{kind}=1.2ms"), subject)
+        assert space.limit == 1.2
+        assert any(map(space.is_at_limit, space.required()))
+
+
+def test_live_commands_use_the_key() -> None:
+    scenario = load("paper", [READY])
+    assert status(Twin(scenario).lockstep, PlantWatch(scenario.joints)).ready_ms == 0.4
+    with pytest.warns(UserWarning, match="1.5 ms makes a frame 1 tick late"):
+        decmesh.Robot("paper", set={"network.ready_ms": 0.4}).do("delay", delay_ms=1.5)
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore::UserWarning")
+@pytest.mark.parametrize("ready_ms", [0.0, 0.4])
+def test_a_saved_run_keeps_the_key_and_its_delays(ready_ms: float, tmp_path: Path) -> None:
+    links = [{"link": "ankle-knee", "delay_ms": 1.3, "jitter_ms": 1.1}]
+    links += [{"link": "knee-hip", "trace": [[0, 0.2, 0], [0.1, 2.3, 0]]}]
+    event = {"at_s": 0.15, "do": "delay", "delay_ms": 3.3, "link": "ankle-knee"}
+    settings = {"network.ready_ms": ready_ms, "run.duration_s": 0.2}
+    result = decmesh.run("paper", set=settings | {"link": links, "event": [event]})
+    result.save(tmp_path / "run")
+    saved = saved_scenario(tmp_path / "run").simulable
+    assert saved is not None
+    assert saved.rig.link_ready_ms == ready_ms
+    assert (saved.link_faults, saved.events) == (
+        result.scenario.link_faults,
+        result.scenario.events,
+    )

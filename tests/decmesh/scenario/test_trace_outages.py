@@ -1,0 +1,158 @@
+"""A trace keeps the outages of its measurement, and a run can reach them."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from decmesh.metrics.injected.lost_events import event_warnings
+from decmesh.scenario.load import load
+from decmesh.scenario.messages.link_notes import link_notes
+from decmesh.scenario.traces.files import read_trace
+from decmesh.scenario.traces.samples import Trace
+from protocol.robot.scenario import ScenarioError
+from tests.decmesh.scenario.outages import outages_s
+from tests.decmesh.scenario.test_link_traces import LINUX, reply, states, traced
+
+
+@pytest.fixture(autouse=True)
+def _in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def read(text: str) -> Trace:
+    Path("log").write_text(text, encoding="utf-8")
+    return read_trace("log")
+
+
+def replies(first: int, start_s: float | None, count: int = 100) -> str:
+    stamps = (
+        "" if start_s is None else f"[{1.7e9 + start_s + i / 100:.6f}] " for i in range(count)
+    )
+    return "".join(stamp + reply(first + i, 0.1) for i, stamp in enumerate(stamps))
+
+
+def summary(transmitted: int, received: int, time_ms: int) -> str:
+    return f"{transmitted} packets transmitted, {received} received, 9% loss, time {time_ms}ms"
+
+
+@pytest.mark.parametrize(
+    ("text", "expected_s"),
+    [
+        (replies(13, 3) + summary(112, 100, 3990), [3]),
+        (replies(1, 0) + summary(112, 100, 3990), [3]),
+        (replies(1, 0) + summary(100, 100, 3990), [3]),
+        (replies(1, 0) + replies(102, 4), [3]),
+        (replies(1, 0) + replies(101, 4), [3]),
+        (replies(13, 2) + summary(124, 100, 3990), [2.88, 2.88]),
+        (replies(1, 0) + "[1700000003.99] From a icmp_seq=101 Destination Host Unreachable", [3]),
+        (replies(1, None) + replies(113, None) + summary(212, 200, 4990), [3]),
+        ("$ ping -i 0.01 a\n" + replies(1, None) + summary(101, 100, 3990), [3]),
+    ],
+    ids=["start", "end", "idle", "one lost", "none lost", "both", "error", "untimed", "interval"],
+)
+def test_a_stalled_ping_keeps_its_outage(text: str, expected_s: list[float]) -> None:
+    for header in (LINUX, "ПІНГ a (10.0.0.2) 56(84) байтів даних.\n", ""):
+        assert outages_s(read(header + text)) == pytest.approx(expected_s, abs=0.02)
+
+
+@pytest.mark.parametrize(
+    ("text", "note"),
+    [
+        (replies(1, 0) + summary(50, 50, 490), "summary only 50"),
+        (replies(1, 0) + summary(200, 200, 1990), "100 of the summary's 200"),
+        ("$ ping -i 0.01 a\n" + replies(1, None) + summary(100, 100, 3990), "ping -D"),
+    ],
+    ids=["more replies", "fewer replies", "time"],
+)
+def test_a_difference_from_the_summary_has_a_note(text: str, note: str) -> None:
+    assert note in " ".join(read(LINUX + text).notes)
+
+
+@pytest.mark.parametrize(
+    "stamp", ["2026-03-01T10:00:0{}Z", "[2026-03-01 10:00:0{}]", "2026-03-01T10:00:0{}+01:00:"]
+)
+def test_iso_timestamps(stamp: str) -> None:
+    lines = (f"{stamp.format(f'0.{i}00')} {reply(i + 1, 1)}" for i in (0, 1, 2, 5, 6))
+    assert outages_s(read("".join(lines))) == pytest.approx([0.2], abs=1e-4)
+
+
+@pytest.mark.parametrize(
+    ("text", "samples"),
+    [
+        (
+            "8 bytes: seq=0 rtt=900µs lat=450µs\n8 bytes: seq=1 rtt=2000µs, lat=1000µs",
+            [(0, 0.45, 0), (0.0009, 1, 0)],
+        ),
+        ("$ fping -q -C 3 -p 20 a\na : 1.00 - 3.00", [(0, 0.5, 0), (0.02, 0, 1), (0.04, 1.5, 0)]),
+        (
+            "a : [0], 64 bytes, 2.00 ms (2.00 avg, 0% loss)\na : xmt/rcv/%loss = 2/1/50%",
+            [(0, 1, 0), (1, 0, 1)],
+        ),
+        ("time_s,rtt_ms\n0,2\n1,-1.0", [(0, 1, 0), (1, 0, 1)]),
+        ("time_s,delay_ms,status\n0,2,OK\n1,5000,TimedOut", [(0, 2, 0), (1, 0, 1)]),
+        ("time_s,delay_ms,success\n0,2,1\n1,x,0", [(0, 2, 0), (1, 0, 1)]),
+        ("time_s,delay_ms,error\n0,2,\n1,0,No route", [(0, 2, 0), (1, 0, 1)]),
+        ("time_s,delay_ms,status\n0,2,0\n1,2,1", [(0, 2, 0), (1, 2, 0)]),
+        (
+            "time_s,seq,delay_ms\n0,65534,2\n1,65535,2\n4,2,2",
+            [(0, 2, 0), (1, 2, 0), (2, 0, 1), (4, 2, 0)],
+        ),
+        ("time_s,seq,delay_ms\n0,1,2\n1,2,2\n2,4,2\n3,3,2\n4,5,2", [(i, 2, 0) for i in range(5)]),
+    ],
+)
+def test_formats(text: str, samples: list[tuple[float, float, float]]) -> None:
+    assert list(read(text).samples) == samples
+
+
+def test_notes_name_unused_columns_and_mixed_hosts() -> None:
+    unused, hosts = read("time_s,host,ttl,size,rtt_ms\n0,a,64,8,1\n1,b,64,8,1").notes
+    assert "'ttl', 'size'" in unused
+    assert "'host'" in hosts
+
+
+def test_the_user_chooses_column_unit_and_round_trip() -> None:
+    text = "time_s,Echo,delay_ms\n0,4000,9\n"
+    keys = "link.trace_column=Echo", "link.trace_unit=us", "link.trace_round_trip=true"
+    assert states(traced(text, *keys)) == [(0, 2, 0)]
+    assert states(traced("time_s,rtt_ms\n0,4", "link.trace_round_trip=false")) == [(0, 4, 0)]
+
+
+@pytest.mark.parametrize(
+    ("text", "settings", "message"),
+    [
+        ("Timestamp,PingTime\n0,1", [], "'Timestamp,PingTime'.*trace_column"),
+        ("time_s,rtt_ms\n0,1", ["link.trace_column=echo"], "no column 'echo'"),
+        ("time_s,rtt_ms\n0,1\n1,1", ["link.trace_start_s=2"], "trace_start_s: 2 s"),
+        (reply(1, 2), ["link.trace_unit=us"], "only to a CSV file"),
+        ("a : 1.0 2.0\nb : 1.0 -", [], "hosts a and b"),
+        ("8 bytes: seq=0 rtt=9µs lat=4µs\n" * 2, [], "line 2"),
+    ],
+)
+def test_errors(text: str, settings: list[str], message: str) -> None:
+    with pytest.raises(ScenarioError, match=message):
+        traced(text, *settings)
+
+
+def test_a_key_without_a_trace_is_rejected() -> None:
+    with pytest.raises(ScenarioError, match="trace_start_s: the link has no trace"):
+        load("paper", ["link.trace_start_s=1"])
+
+
+def test_each_link_has_its_own_start() -> None:
+    text = "time_s,delay_ms\n0,1\n0.1,2\n0.2,3\n"
+    scenario = traced(text, "run.duration_s=0.3", "link.ankle-knee.trace_start_s=0.15")
+    assert states(scenario)[:4] == [(0, 2, 0), (50, 3, 0), (150, 1, 0), (250, 2, 0)]
+    assert scenario.initial_link_parameters(1, 2).delay_ticks == 1
+
+
+@pytest.mark.parametrize("outage_s", [1, 30])
+def test_the_advice_for_a_long_trace_covers_its_worst_part(outage_s: int) -> None:
+    cells = dict.fromkeys(range(200, 240), "9") | dict.fromkeys(range(400, 400 + outage_s), "")
+    text = "time_s,delay_ms\n" + "".join(f"{i},{cells.get(i, 1)}\n" for i in range(500))
+    (warning,) = event_warnings(traced(text))
+    scenario = traced(text, *re.findall(r"\S+=[\d.]+", warning))
+    assert not list(event_warnings(scenario))
+    assert states(scenario) == [(0, 1, 0), (1000, 0, 1), (1000 * (1 + outage_s), 1, 0)]
+    assert "mean delay" in " ".join(link_notes(scenario))
+    assert list(event_warnings(traced(text, "link.trace_start_s=50")))
