@@ -7,10 +7,16 @@ from module_agent.step.build import SUPPORT
 
 TWO_LEGS = "minimal for two legs"
 SERVO = "servo"
+NETWORK, NETWORK_TWO_LEGS = "network", "network for two legs"
+FOR_TWO_LEGS = {"minimal": TWO_LEGS, NETWORK: NETWORK_TWO_LEGS}
+"""The variant that `--legs 2` selects, for each firmware that has one."""
+NETWORK_SOURCES = ("network/board.c", "network/frames.c", "network/frames.h", "decmesh.h")
 TEMPLATES = {
     SERVO: ("servo/servo.c", "servo/robot.toml", "decmesh_servo.h", "decmesh.h"),
     "minimal": ("minimal/board.c", "minimal/robot.toml", "decmesh.h"),
     TWO_LEGS: ("two_legs/board.c", "two_legs/robot.toml", "decmesh.h"),
+    NETWORK: (*NETWORK_SOURCES, "minimal/robot.toml", "network/ring.toml"),
+    NETWORK_TWO_LEGS: (*NETWORK_SOURCES, "two_legs/robot.toml", "network/ring.toml"),
     "interrupts": (
         "minimal/board.c",
         "interrupts/main.c",
@@ -40,6 +46,20 @@ STM32F405_MEMORY = {
     b"LENGTH = 1M": b"LENGTH = 128K",
 }
 """The changes to the emulator's linker script for the chip of the template `serial`."""
+CLASSICAL_CAN = {
+    b"a CAN-FD bus": b"classical CAN",
+    b'kind = "can-fd"': b'kind = "can"  # At 1 Mbit/s, unless you set bit_rate.',
+    b"ready_ms = 0.4": b"ready_ms = 0.2",
+    b'source = "board.c"': b'source = ["board.c", "frames.c"]',
+}
+"""The changes to the robots of `minimal` for the template `network`."""
+BUS_PER_LEG = {b"[bus]\n": b'[bus]\nper = "limb"  # A bus for each leg.\n'}
+CHANGES = {
+    "serial": ("chip.ld", STM32F405_MEMORY),
+    NETWORK: ("robot.toml", CLASSICAL_CAN),
+    NETWORK_TWO_LEGS: ("robot.toml", CLASSICAL_CAN | BUS_PER_LEG),
+}
+"""The file that a template shares with another, and the replacements that adapt it."""
 HEADER_NAMES = (b"decmesh.h", b"decmesh_chip.h")
 
 
@@ -48,11 +68,12 @@ def write_template(name: str, folder: Path) -> None:
     folder.mkdir(exist_ok=True)
     for file in map(SUPPORT.joinpath, TEMPLATES[name]):
         (folder / file.name).write_bytes(file.read_bytes())
-    if name == "serial":
-        script = (folder / "chip.ld").read_bytes()
-        for emulated, real in STM32F405_MEMORY.items():
-            script = script.replace(emulated, real)
-        (folder / "chip.ld").write_bytes(script)
+    if name in CHANGES:
+        file_name, changes = CHANGES[name]
+        content = (folder / file_name).read_bytes()
+        for old, new in changes.items():
+            content = content.replace(old, new)
+        (folder / file_name).write_bytes(content)
 
 
 def missing_file(name: str, folder: Path) -> str | None:

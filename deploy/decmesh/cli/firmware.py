@@ -38,13 +38,15 @@ TemplateOption = Annotated[
     typer.Option(
         "--template",
         help="Write C code and a scenario. A control law for any joint: servo. Firmware with its "
-        "own CAN protocol: minimal (one step function), interrupts (bare metal) or serial (a real "
-        "chip in the loop).",
+        "own CAN protocol: minimal (one step function), network (classical CAN, UARTs and rings), "
+        "interrupts (bare metal) or serial (a real chip in the loop).",
     ),
 ]
 LegsOption = Annotated[
     int | None,
-    typer.Option("--legs", min=1, max=2, help="Legs of the robot of servo or minimal. Default: 1."),
+    typer.Option(
+        "--legs", min=1, max=2, help="Legs of the robot of servo, minimal or network. Default: 1."
+    ),
 ]
 ScenarioOption = Annotated[
     str | None,

@@ -15,6 +15,10 @@ INTERRUPTS_KEYS = {"source": ".", "mcu": {"registers": {"0x40021000": 0x02000000
 """The register makes the clock controller report a locked PLL, for which main.c waits."""
 BUS = {"kind": "can-fd", "ready_ms": 0.2}
 """The frames of six boards then arrive within a tick of 1 ms."""
+NETWORK_SOURCE = [SOURCE, "frames.c"]
+NETWORK_BOARDS_MAX = 16
+"""An identifier of the template `network` has four bits for a board."""
+DBC_FILE, RING_FILE = "board.dbc", "ring.toml"
 
 
 class Template(NamedTuple):
@@ -26,20 +30,34 @@ class Template(NamedTuple):
     def write(self, folder: Path) -> None:
         """Fill a new or empty folder. Raises OSError."""
         from decmesh.cli.firmware_scenario import SCENARIO_FILE
-        from module_agent.step.templates import write_template
+        from module_agent.step.templates import NETWORK, write_template
 
         write_template(self.name, folder)
         if self.scenario_text is not None:
             (folder / SCENARIO_FILE).write_text(self.scenario_text, encoding="utf-8")
+        if self.name.startswith(NETWORK):
+            _fit_network(folder / SCENARIO_FILE)
+
+
+def _fit_network(scenario_file: Path) -> None:
+    """Write the DBC file for a robot of the template `network`, and name the ends of its ring."""
+    from decmesh.cli.firmware_dbc import template_dbc
+
+    _, scenario = _read_robot(str(scenario_file), None)
+    scenario_file.with_name(DBC_FILE).write_bytes(template_dbc(scenario).encode())
+    if not scenario.has_two_legs:
+        ring, top = scenario_file.with_name(RING_FILE), scenario.joints[len(scenario.built_in) - 1]
+        text = ring.read_text(encoding="utf-8").replace("ankle-hip", f"{scenario.joints[0]}-{top}")
+        ring.write_text(text, encoding="utf-8")
 
 
 def choose_template(
     name: str | None, legs: int | None, robot: str | None, folder: Path | None
 ) -> Template | None:
     """Return the template that the options select, if any. Raises `ScenarioError`."""
-    from module_agent.step.templates import SERVO, TEMPLATES, TWO_LEGS
+    from module_agent.step.templates import FOR_TWO_LEGS, SERVO, TEMPLATES
 
-    names = [key for key in TEMPLATES if key != TWO_LEGS]
+    names = [key for key in TEMPLATES if key not in FOR_TWO_LEGS.values()]
     if name not in (None, *names):
         message = f"unknown template {name!r}; choose from {', '.join(names)}"
         raise typer.BadParameter(message, param_hint="--template")
@@ -53,12 +71,14 @@ def choose_template(
         return _servo_for_robot(robot or "biped", legs, folder or Path())
     if robot is not None:
         return _firmware_for_robot(name, robot, legs, folder or Path())
-    return Template(name if legs in (None, 1) else TWO_LEGS)
+    return Template(name if legs in (None, 1) else FOR_TWO_LEGS[name])
 
 
 def _check_two_legs(name: str, option: str) -> None:
-    if name not in ("minimal", "servo"):
-        message = f"--template {name} does not support two legs; use --template minimal or servo"
+    if name not in ("minimal", "network", "servo"):
+        message = (
+            f"--template {name} does not support two legs; use --template minimal, network or servo"
+        )
         raise typer.BadParameter(message, param_hint=option)
 
 
@@ -111,26 +131,36 @@ def _firmware_for_robot(name: str, robot: str, legs: int | None, folder: Path) -
     """Return a template with a copy of a scenario, whose boards all run its source."""
     from decmesh.scenario.writing import scenario_text
     from module_agent.step.build import SUPPORT
-    from module_agent.step.templates import TEMPLATES, TWO_LEGS
+    from module_agent.step.templates import FOR_TWO_LEGS, NETWORK, TEMPLATES
 
     written, scenario = _read_robot(robot, legs)
+    is_network = name == NETWORK
     if scenario.has_two_legs:
         _check_two_legs(name, "--scenario")
-        name = TWO_LEGS
-    elif problem := _chain_problem(scenario):
+        name = FOR_TWO_LEGS[name]
+    elif problem := _chain_problem(scenario, is_network=is_network):
         message = f"the template's {SOURCE} needs {problem} in {robot}; use --template servo"
         raise typer.BadParameter(message, param_hint="--scenario")
     tree = written.tree
-    tree.setdefault("bus", dict(BUS))
+    tree.setdefault("bus", _network_bus(scenario) if is_network else dict(BUS))
     tree.pop("failsafe", None)  # It configures the built-in firmware.
     _resolved(written, _with_keys(tree, {"source": str(SUPPORT / TEMPLATES[name][0])}))
     keys = INTERRUPTS_KEYS if name == "interrupts" else {"source": SOURCE}
+    if is_network:
+        keys = {"source": NETWORK_SOURCE}
     return Template(name, scenario_text(_with_keys(tree, keys), None, folder))
 
 
-def _chain_problem(scenario: "Scenario") -> str | None:
+def _network_bus(scenario: "Scenario") -> dict[str, Any]:
+    """Return classical CAN, with a line for each of two legs."""
+    return BUS | {"kind": "can"} | ({"per": "limb"} if scenario.has_two_legs else {})
+
+
+def _chain_problem(scenario: "Scenario", *, is_network: bool) -> str | None:
     """Return what a planar robot lacks for the templates' estimate of its posture."""
     boards = scenario.boards[: len(scenario.built_in)]
+    if is_network and len(boards) > NETWORK_BOARDS_MAX:
+        return f"at most {NETWORK_BOARDS_MAX} boards, but there are {len(boards)}"
     if branch := next((board for board in boards if board.parent is not None), None):
         return f"a chain, but {branch.joint} starts a branch"
     return None if boards[-1].imu else f"an IMU on the top segment, but {boards[-1].joint} has none"

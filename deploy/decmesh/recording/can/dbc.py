@@ -1,4 +1,4 @@
-"""A DBC file for compact link frames, with one message per link and layout.
+"""DBC files, and that of compact link frames, with one message per link and layout.
 
 DBC has no type for binary16. One variant declares these signals as floats of 16 bits, which only
 cantools decodes. The standard variant declares their raw bits, with the conversion in a comment.
@@ -49,6 +49,8 @@ class Signal(NamedTuple):
     kind: str = "unsigned"
     unit: str = ""
     comment: str = ""
+    scale: float = 1
+    """The value of one step of an integer."""
 
 
 class Message(NamedTuple):
@@ -104,19 +106,27 @@ def dbc_text(
         )
         for message in _messages(layout, joints, identifiers, ankles)
     ]
+    comment = COMMENT.format("Signals with a comment" if standard else "Floats of 16 bits")
+    frame_format = "ExtendedCAN_FD" if extended else "StandardCAN_FD"
+    return database_text(joints, messages, comment, frame_format)
+
+
+def database_text(
+    nodes: Sequence[str], messages: Sequence[Message], comment: str, frame_format: str
+) -> str:
+    """Return a DBC file whose messages all have one of the `FRAME_FORMATS`."""
     lines = ['VERSION ""', "", "NS_ :", *(f"\t{word}" for word in KEYWORDS), "", "BS_:", ""]
-    lines += [f"BU_: {' '.join(joints)}", ""]
+    lines += [f"BU_: {' '.join(nodes)}", ""]
     for message in messages:
         lines += _definition(message)
-    halves = "Signals with a comment" if standard else "Floats of 16 bits"
-    lines.append(f'CM_ "{COMMENT.format(halves)}";')
+    lines.append(f'CM_ "{comment}";')
     lines += [
         f'CM_ SG_ {message.identifier} {signal.name} "{signal.comment}";'
         for message in messages
         for signal in message.signals
         if signal.comment
     ]
-    lines += _attributes(messages, "ExtendedCAN_FD" if extended else "StandardCAN_FD")
+    lines += _attributes(messages, frame_format)
     lines += [
         f"SIG_VALTYPE_ {message.identifier} {signal.name} : 1;"
         for message in messages
@@ -135,7 +145,7 @@ def _standard(signal: Signal) -> Signal:
 
 
 def _attributes(messages: Sequence[Message], frame_format: str) -> list[str]:
-    """Mark each message as CAN-FD, because some tools ignore an attribute's default."""
+    """Give each message its format, because some tools ignore an attribute's default."""
     formats = ",".join(f'"{name}"' for name in FRAME_FORMATS)
     index = FRAME_FORMATS.index(frame_format)
     return [
@@ -143,7 +153,7 @@ def _attributes(messages: Sequence[Message], frame_format: str) -> list[str]:
         f'BA_DEF_ BO_ "VFrameFormat" ENUM {formats};',
         'BA_DEF_DEF_ "BusType" "CAN";',
         f'BA_DEF_DEF_ "VFrameFormat" "{frame_format}";',
-        'BA_ "BusType" "CAN FD";',
+        f'BA_ "BusType" "{"CAN FD" if frame_format.endswith("_FD") else "CAN"}";',
         *(f'BA_ "VFrameFormat" BO_ {message.identifier} {index};' for message in messages),
     ]
 
@@ -180,8 +190,9 @@ def _signals(code: int, body: Sequence[Signal]) -> list[Signal]:
 def _definition(message: Message) -> Iterator[str]:
     yield f"BO_ {message.identifier} {message.name}: {message.size_bytes} {message.sender}"
     start = 0
-    for name, bits, kind, unit, _ in message.signals:
+    for name, bits, kind, unit, _, scale in message.signals:
         sign = "+" if kind == "unsigned" else "-"
-        yield f' SG_ {name} : {start}|{bits}@1{sign} (1,0) [0|0] "{unit}" {message.receiver}'
+        place = f"{start}|{bits}@1{sign}"
+        yield f' SG_ {name} : {place} ({scale:g},0) [0|0] "{unit}" {message.receiver}'
         start += bits
     yield ""
