@@ -123,12 +123,16 @@ BOARDS = {
 FEATURES = ROBOT | ELECTIONS | BOARDS
 
 
+def read_table(heading: str) -> list[list[str]]:
+    """Return the header and the rows of a section's table, without links and emphasis."""
+    section = text_of(PAGE).partition(f"# {heading}\n")[2].partition("\n#")[0]
+    text = re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", section).replace("**", "")
+    return [line.strip("| ").split(" | ") for line in text.splitlines() if line.startswith("| ")]
+
+
 def read_cells() -> dict[tuple[str, str], str]:
-    """Return the text of each cell by row and column, without links and emphasis."""
-    text = re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", text_of(PAGE)).replace("**", "")
-    (_, *columns), *rows = (
-        line.strip("| ").split(" | ") for line in text.splitlines() if line.startswith("| ")
-    )
+    """Return the text of each cell by row and column."""
+    (_, *columns), *rows = read_table("Feature combinations")
     return {
         (row, column): cell
         for row, *cells in rows
@@ -202,17 +206,39 @@ def test_table_is_complete_and_symmetric() -> None:
     pairs = product([*ROBOT, "Wireless", *BOARDS], ROBOT | ELECTIONS)
     assert set(CELLS) == {(row, column) for row, column in pairs if row != column}
     for (row, column), cell in CELLS.items():
-        assert cell in {"yes", "no", "CAN", "your code"}
+        assert cell in {"yes", "no", "not RS-485", "step boards", "your code"}
         assert CELLS.get((column, row), cell) == cell
 
 
 @pytest.mark.parametrize("pair", list(as_parameters(list(CELLS))))
 def test_cell(pair: tuple[str, str]) -> None:
     for bus in (CAN_FD, RS485, UART) if "Bus" in pair else [()]:
-        if CELLS[pair] == "no" or (CELLS[pair] == "CAN" and bus != CAN_FD):
+        if CELLS[pair] in ("no", "step boards") or (CELLS[pair], bus) == ("not RS-485", RS485):
             assert_rejected(pair, bus)
         else:
             assert_supported(pair, bus)
+
+
+@pytest.mark.slow
+@needs_compiler
+@pytest.mark.parametrize("bus", [CAN_FD, UART])
+def test_step_boards_combine_a_bus_with_spare_links(bus: Sequence[str]) -> None:
+    assert_supported(("Step board, host library", "Spare links"), bus)
+
+
+def test_the_reasons_are_those_of_the_rejected_pairs() -> None:
+    def named(cell: str) -> list[str]:
+        text = cell.lower()
+        found = [name for name in FEATURES if name.lower() in text]
+        return [*STEP_BOARDS] if text == "any step board" else found
+
+    explained = {
+        frozenset(pair)
+        for feature, others, _ in read_table("Reasons")[1:]
+        for pair in product(named(feature), named(others))
+    }
+    rejected = {frozenset(pair) for pair, cell in CELLS.items() if cell not in ("yes", "your code")}
+    assert explained == rejected
 
 
 @pytest.mark.parametrize("pair", list(as_parameters(list(combinations(BOARDS, 2)))))
