@@ -3,7 +3,7 @@
 from decmesh.metrics.failsafe import FailsafeSummary
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirement_result import Comparison
-from decmesh.metrics.network.bus import BusLinkSummary, BusSummary
+from decmesh.metrics.network.bus import BusLineSummary, BusLinkSummary, BusSummary
 from decmesh.metrics.network.consensus_summary import LatencySummary, LeaderSummary
 from decmesh.metrics.network.failover import FailoverSummary
 from decmesh.metrics.network.heals import HealTiming
@@ -36,6 +36,7 @@ PARTS: dict[str, type] = {
     "mcu.knee": McuLoad,
     "bus": BusSummary,
     "bus.links.0": BusLinkSummary,
+    "bus.lines.0": BusLineSummary,
     "realtime": RealtimeKeys,
     "realtime.host": HostKeys,
     "realtime.boards.knee": BoardKeys,

@@ -21,6 +21,7 @@ from protocol.wire.status import (
     BoardFaultStatus,
     BoardStatus,
     BusFrameStatus,
+    BusLineStatus,
     BusLinkStatus,
     BusStatus,
     DeadlineStatus,
@@ -174,6 +175,10 @@ def _bus(bus: RobotBus, joints: list[str]) -> BusStatus:
         frames=[
             BusFrameStatus(joints[sender], joints[receiver], tick, delivery.name.lower())
             for ((sender, receiver), tick), delivery in settled.items()
+        ],
+        lines=[
+            BusLineStatus(line.name, busy_ns / 1e9)
+            for line, busy_ns in zip(bus.layout.lines, bus.line_busy_ns, strict=True)
         ],
     )
 

@@ -161,6 +161,13 @@ class BusFrameStatus(_DirectedLink, frozen=True):
     delivery: str = field(name="status")
 
 
+class BusLineStatus(Struct, frozen=True):
+    """The total busy time of one line of the bus."""
+
+    name: str
+    busy_s: float
+
+
 class BusStatus(Struct, frozen=True):
     """Running totals of the bus, whose differences give the load and losses of any interval."""
 
@@ -171,6 +178,7 @@ class BusStatus(Struct, frozen=True):
     elapsed_s: float
     links: list[BusLinkStatus]
     frames: list[BusFrameStatus]
+    lines: list[BusLineStatus] = field(default_factory=list)
 
 
 class DeadlineStatus(Struct, frozen=True):

@@ -205,12 +205,21 @@ def test_choosing_gains_prints_the_documented_advice(tmp_path: Path) -> None:
 
 
 @needs_emulator
+def test_the_wiring_examples_print_the_documented_results(tmp_path: Path) -> None:
+    sections = [("mcu.md", "Fit classical CAN"), ("mcu.md", "Survive a cut on a ring")]
+    texts = [section(CHAPTERS / page, title) for page, title in sections]
+    fences = FENCE.finditer("".join([*texts, section(CHAPTERS / "bus.md", "Several lines")]))
+    steps = [step for fence in fences for step in session(Block("console", fence["text"], None))]
+    check([INSTALLATION, *steps], run_blocks([INSTALLATION, *steps], tmp_path))
+
+
+@needs_emulator
 def test_mcu_page_changes_the_control_law_and_finds_a_clock_rate(tmp_path: Path) -> None:
     first, *others = blocks(CHAPTERS / "mcu.md")
     steps = [
         block._replace(text=re.sub(r"duration_s=[\d.]+", "duration_s=0.03", block.text))
         for block in others
-        if block.kind
+        if block.kind not in ("", "console")
     ]
     opening = [INSTALLATION, *session(first)]
     out = run_blocks([*opening, *steps], tmp_path)

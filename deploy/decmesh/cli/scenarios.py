@@ -260,7 +260,7 @@ def _print_report(
         f"{name}: {status}; boards {joints}; digest {digest}",
         *warnings,
         *(f"requirement: {text}" for text in scenario.requirements),
-        *([bus.forecast_line(forecast, rounds)] if forecast else ()),
+        *(bus.forecast_lines(forecast, rounds) if forecast else ()),
         *stability_text.agreement_lines(loop),
         *size_notes(size),
         *_arithmetic_lines(scenario),

@@ -43,7 +43,7 @@ def curves(
     links: Sequence[tuple[str, str]],
     *,
     in_realtime: bool,
-    with_bus: bool,
+    bus_lines: Sequence[str],
     two_legs: bool = False,
 ) -> list[Curves]:
     """Return the plots with their line names.
@@ -67,7 +67,12 @@ def curves(
             f"{links[index][0]} → {links[index][1]}" for index in plotted_indices(len(links))
         ]
         plots.append(Curves("Packet loss", "%", link_names))
-    return [*plots, Curves("Bus load", "%", ["bus"])] if with_bus else plots
+    if len(bus_lines) > 1:
+        names = [bus_lines[index] for index in plotted_indices(len(bus_lines))]
+        plots.append(Curves("Bus load", "%", [*map(_short_sides, names)] if two_legs else names))
+    elif bus_lines:
+        plots.append(Curves("Bus load", "%", ["bus"]))
+    return plots
 
 
 def _segment_label(name: str) -> str:
@@ -80,6 +85,13 @@ def _short(name: str) -> str:
     """Abbreviate the side in a joint's name, as in `L knee`."""
     side, _, part = name.partition("_")
     return f"{side[0].upper()} {part}"
+
+
+def _short_sides(line: str) -> str:
+    """Abbreviate the sides in the name of a bus's line, as in `L ankle to L hip`."""
+    for side in SIDES:
+        line = line.replace(f"{side}_", f"{side[0].upper()} ")
+    return line
 
 
 def mcu_boards(scenario: Scenario) -> list[int]:

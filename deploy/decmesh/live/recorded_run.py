@@ -29,6 +29,7 @@ from decmesh.live.view import (
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.faults import FaultKind, link_faults
 from decmesh.metrics.injected.motor_faults import motor_intervals
+from decmesh.metrics.network.line_loads import line_loads
 from decmesh.metrics.network.link_counts import missed_share
 from decmesh.plots.decimation import (
     bin_rows,
@@ -79,9 +80,10 @@ class RecordedRun:
         joints = self.run.joints
         links = [(joints[sender], joints[receiver]) for sender, receiver in self.pairs]
         segments = self.run.scenario.link_names
-        realtime, bus = self.recording.realtime is not None, self.run.bus is not None
+        realtime, bus = self.recording.realtime is not None, self.run.bus
+        lines = [] if bus is None else [line.name for line in bus.layout.lines]
         return curves(
-            segments, joints, links, in_realtime=realtime, with_bus=bus, two_legs=self.two_legs
+            segments, joints, links, in_realtime=realtime, bus_lines=lines, two_legs=self.two_legs
         )
 
     def points(self, rows: slice | None = None) -> list[Point]:
@@ -92,8 +94,7 @@ class RecordedRun:
             return []
         window = min(bin_rows(part.ticks, LOSS_BINS), LOSS_TICKS_MAX)
         shares = self._missed(rows, window) if self.recording.realtime else self._lost(rows, window)
-        if self.run.bus is not None:
-            shares.append(_window_means(self.run.bus.load[rows], window))
+        shares += self._bus_loads(rows, window)
         percent = 100.0 * np.reshape(shares, (len(shares), -(-part.ticks // window))).T
 
         def lines(block: slice) -> Floats:
@@ -101,6 +102,14 @@ class RecordedRun:
             return np.hstack([*_motion_lines(part.rows(block)), percent[windows]])
 
         return decimated(part, lines)
+
+    def _bus_loads(self, rows: slice, window: int) -> list[Floats]:
+        if (bus := self.run.bus) is None:
+            return []
+        if len(bus.layout.lines) == 1:
+            return [_window_means(bus.load[rows], window)]
+        loads = line_loads(self.run, rows, window)
+        return [loads[index] for index in plotted_indices(len(loads))]
 
     def _lost(self, rows: slice, window: int) -> list[Floats]:
         links = [

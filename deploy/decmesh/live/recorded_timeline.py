@@ -33,6 +33,7 @@ class RecordedTimeline:
     def figures(self, _request: Request) -> dict[str, Any]:
         """Return the headline figures, with the values of `summary.json`."""
         run, bus = self._run, self._analysis.bus
+        lines = bus.lines if bus else []
         legs = [
             {"consensus": consensus_keys(leg), "failed": leg.failed_elections} for leg in self._legs
         ]
@@ -40,6 +41,7 @@ class RecordedTimeline:
             "setup": timeline_setup(run.scenario),
             **({"legs": legs} if self._recorded.two_legs else legs[0]),
             "bus_load": bus and bus.load,
+            "bus_line": max(lines, key=lambda line: line.load).name if len(lines) > 1 else None,
             "mcu_peak": max((load.load_max for load in run.mcu.values()), default=None),
         }
 

@@ -166,7 +166,7 @@ def status_curves(status: RobotStatus) -> list[Curves]:
         status.joints,
         [(link.sender, link.receiver) for link in _links(status)],
         in_realtime=status.realtime is not None,
-        with_bus=status.bus is not None,
+        bus_lines=[] if status.bus is None else [line.name for line in status.bus.lines] or ["bus"],
         two_legs=status.biped is not None,
     )
 
@@ -191,14 +191,22 @@ def status_point(status: RobotStatus, previous: RobotStatus) -> Point:
             if status.realtime and previous.realtime
             else _lost(status, previous)
         ),
-        *([_bus_load(status.bus, previous.bus)] if status.bus and previous.bus else []),
+        *(_bus_loads(status.bus, previous.bus) if status.bus and previous.bus else []),
     ]
 
 
-def _bus_load(current: BusStatus, previous: BusStatus) -> float | None:
-    """Return the mean load since the previous status, in percent."""
+def _bus_loads(current: BusStatus, previous: BusStatus) -> list[float | None]:
+    """Return each plotted line's mean load since the previous status, in percent.
+
+    The plant of an earlier release reports only the busiest line.
+    """
     elapsed_s = current.elapsed_s - previous.elapsed_s
-    return 100.0 * (current.busy_s - previous.busy_s) / elapsed_s if elapsed_s > 0.0 else None
+    pairs = zip(current.lines, previous.lines, strict=True)
+    busy_s = [now.busy_s - then.busy_s for now, then in pairs] or [current.busy_s - previous.busy_s]
+    return [
+        100.0 * busy_s[index] / elapsed_s if elapsed_s > 0.0 else None
+        for index in plotted_indices(len(busy_s))
+    ]
 
 
 def _angle_deg(status: RobotStatus, segment: int) -> float | None:

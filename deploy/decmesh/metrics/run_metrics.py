@@ -61,6 +61,7 @@ from decmesh.recording.epochs import NOT_KNOWN, Epochs, epochs
 from decmesh.recording.legs import leg_views
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
+from decmesh.stability.rounds import leg_forecast
 from decmesh.tabular.column_statistics import matching_rows, parts
 from decmesh.tabular.columns import Floats, blocks
 from plant_server.session.record import COMPLETE, DIVERGED, FELL
@@ -274,8 +275,11 @@ class RunMetrics:
         """The causes of the failed elections; None if none failed."""
         if self.epochs is None or not self.failed_elections:
             return None
-        bus = (self.whole or self).bus
-        return election_failures(self.trajectory, self.epochs, bus, self.realtime_times)
+        bus, forecast = (self.whole or self).bus, None
+        if self.whole is not None:
+            leg = [*self.whole.legs.values()].index(self)
+            forecast = leg_forecast(self.whole.trajectory.scenario, leg)
+        return election_failures(self.trajectory, self.epochs, bus, self.realtime_times, forecast)
 
     @property
     def has_unprovoked_election_failures(self) -> bool:

@@ -153,7 +153,7 @@ def summary(
         "consensus": consensus_keys(metrics),
         "realtime": metrics.realtime,
         "mcu": {joint: load._asdict() for joint, load in run.mcu.items()} or None,
-        "bus": bus and bus._asdict() | {"links": _objects(bus.links)},
+        "bus": bus and bus.as_json(),
         "deaths": _objects(lost.deaths),
         "faults": _objects(lost.faults),
         "plugs": _objects(metrics.plugs),

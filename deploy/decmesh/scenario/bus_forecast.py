@@ -55,6 +55,15 @@ class LinkForecast(NamedTuple):
     starved: bool
 
 
+class LineForecast(NamedTuple):
+    """One line in the worst case."""
+
+    name: str
+    load: float
+    """Offered load, background included."""
+    overloaded: bool
+
+
 class BusForecast(NamedTuple):
     """The bus in the worst case."""
 
@@ -64,6 +73,7 @@ class BusForecast(NamedTuple):
     delay_max_ms: float | None
     """An upper bound on the delay of any delivered frame; None if the robot has no links."""
     links: tuple[LinkForecast, ...]
+    lines: tuple[LineForecast, ...] = ()
 
     @property
     def overloaded(self) -> bool:
@@ -91,7 +101,19 @@ def bus_forecast(scenario: Scenario) -> BusForecast | None:
         losses = tally.dropped / tally.sent, starves(bus, tally.gap_ticks_max)
         delay_ms = delays_ms[-1] if tally.delivered else None
         links.append(LinkForecast(*link, sizes[link], delay_ms, *late, *losses))
-    return BusForecast(bus.title, load, max(delays_ms, default=None), tuple(links))
+    lines = _line_forecasts(scenario, layout, links)
+    return BusForecast(bus.title, load, max(delays_ms, default=None), tuple(links), lines)
+
+
+def _line_forecasts(
+    scenario: Scenario, layout: BusLayout, links: list[LinkForecast]
+) -> tuple[LineForecast, ...]:
+    bus, dropping = layout.settings, {link[:2] for link in links if link.dropped}
+    loads = [bus.background_load + load for load in _frame_loads(scenario, bus)]
+    return tuple(
+        LineForecast(line.name, load, load > 1.0 or not dropping.isdisjoint(line.links))
+        for line, load in zip(layout.lines, loads, strict=True)
+    )
 
 
 def with_bus_delay(link: LinkParameters, forecast: LinkForecast) -> LinkParameters:
@@ -204,11 +226,15 @@ def _queue_bound(bus: BusSettings, line: list[Stream], index: int) -> LinkBound 
 
 def frame_load(scenario: Scenario, bus: BusSettings) -> float:
     """Return the load of the busiest line without background traffic."""
+    return max(_frame_loads(scenario, bus), default=0.0)
+
+
+def _frame_loads(scenario: Scenario, bus: BusSettings) -> list[float]:
     period_ns = bus.every_ticks * round(scenario.run.tick_s * NS_PER_S)
     sizes = frame_sizes(scenario)
     shares = {link: frame_time_ns(bus, size) / period_ns for link, size in sizes.items()}
     lines = bus_lines(replace(scenario, bus=bus), sizes)
-    return max((ordered_sum(shares[link] for link in line.links) for line in lines), default=0.0)
+    return [ordered_sum(shares[link] for link in line.links) for line in lines]
 
 
 def frame_sizes(scenario: Scenario) -> dict[Link, int]:

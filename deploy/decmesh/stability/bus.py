@@ -18,16 +18,20 @@ from decmesh.scenario.bus_forecast import (
     frame_sizes,
     with_bus_delay,
 )
+from decmesh.scenario.line_text import line_loads_text
 from plant_server.bus.frame_times import frame_time_ns
 from plant_server.bus.links import largest_frame_sizes
 from protocol.process.shell import set_options
-from protocol.robot.bus import AGE_TICKS_MAX, CAN_BIT_RATE_MAX, BusSettings
+from protocol.robot.bus import AGE_TICKS_MAX, CAN_BIT_RATE_MAX, BusScope, BusSettings
 from protocol.robot.events import PERFECT
 from protocol.robot.occupancy import scheduled_modules
 from protocol.robot.scenario import ConflictError, LinkFaults, Scenario
 
 NAMED_MAX = 4
 INTERVALS_TRIED = 4
+COMPACT = "run.link_frame=compact"
+SCOPES: tuple[BusScope, ...] = "robot", "limb", "cable"
+"""From the fewest lines to the most."""
 ROUNDED_UP = Context(prec=3, rounding=ROUND_CEILING)
 
 
@@ -87,21 +91,28 @@ def forecast_line(forecast: BusForecast, rounds_needed: int | None) -> str:
     return "; ".join(parts)
 
 
+def forecast_lines(forecast: BusForecast, rounds_needed: int | None) -> Iterator[str]:
+    """Yield `forecast_line`, and for a bus with several lines their loads."""
+    yield forecast_line(forecast, rounds_needed)
+    if len(forecast.lines) > 1:
+        loads = {line.name: line.load for line in forecast.lines}
+        yield f"bus load per line, up to: {line_loads_text(loads)}"
+
+
 def bus_warnings(scenario: Scenario, forecast: BusForecast) -> Iterator[str]:
     """Yield the problems of a bus, each with its fix."""
     assert scenario.bus is not None
     if forecast.overloaded:
-        load = f"{100 * forecast.load:,.0f} %"
-        problem = f"a load of {load} overloads the bus"
+        load, where = f"{100 * forecast.load:,.0f} %", _overloaded_lines(forecast)
+        problem = f"a load of {load} overloads the bus{where}"
         if forecast.load <= 1.0:
-            problem = f"at a load of {load}, frames wait too long for the bus"
+            problem = f"at a load of {load}, frames wait too long for the bus{where}"
         yield f"bus: {problem}, so frames are dropped; {_remedies(scenario, scenario.bus)}"
     if starved := [_name(scenario, link) for link in forecast.links if link.starved]:
-        more = f" and {len(starved) - NAMED_MAX} more" if len(starved) > NAMED_MAX else ""
         fix = " or use --set bus.arbitration=slots" * (
             not scenario.bus.is_full_duplex and scenario.bus.arbitration == "priority"
         )
-        yield f"bus: starved links: {', '.join(starved[:NAMED_MAX])}{more}; reduce the load{fix}"
+        yield f"bus: starved links: {_listed(starved)}; reduce the load{fix}"
     tick_ms, ages = 1e3 * scenario.run.tick_s, _data_ages(scenario, forecast)
     stale = [i for i in scenario.built_in if ages[i] > scenario.boards[i].lumped_delay_ticks]
     for i in stale[:NAMED_MAX]:
@@ -128,6 +139,16 @@ def bus_warnings(scenario: Scenario, forecast: BusForecast) -> Iterator[str]:
         )
 
 
+def _overloaded_lines(forecast: BusForecast) -> str:
+    names = [line.name for line in forecast.lines if line.overloaded]
+    return f" ({_listed(names)})" if names and len(forecast.lines) > 1 else ""
+
+
+def _listed(names: list[str]) -> str:
+    more = f" and {len(names) - NAMED_MAX} more" if len(names) > NAMED_MAX else ""
+    return ", ".join(names[:NAMED_MAX]) + more
+
+
 def _data_ages(scenario: Scenario, forecast: BusForecast) -> list[int]:
     """Return the ticks that data from the top need to reach each board, without link faults."""
     ages = [0] * len(scenario.boards)
@@ -145,9 +166,44 @@ def _remedies(scenario: Scenario, bus: BusSettings) -> str:
     )
     remedies += ["lower bus.background_load"] * (bus.background_load > 0.0)
     remedies.append("choose another bus.kind")
-    if overrides := overload_fix(scenario):
-        remedies.insert(0, f"use {set_options(overrides)}")
-    return ", or ".join(remedies)
+    fixes = [overload_fix(scenario), wiring_fix(scenario)]
+    if fixes[0] != (COMPACT,):  # Further lines, unlike a sending interval, keep the data fresh.
+        fixes.reverse()
+    return ", or ".join([*(f"use {set_options(fix)}" for fix in fixes if fix), *remedies])
+
+
+def wiring_fix(scenario: Scenario) -> tuple[str, ...]:
+    """Return overrides that cure an overload with more lines; empty if none are found.
+
+    They select a line per limb if possible, and compact frames only if the lines need them too.
+    """
+    bus, frames = scenario.bus, {tuple[str, ...](): scenario}
+    assert bus is not None
+    compact = _with_compact_frames(scenario)
+    if compact is not None and not _carries_all_frames(compact, bus):
+        frames[COMPACT,] = compact
+    for per in SCOPES[SCOPES.index(bus.scope) + 1 :]:
+        for overrides, variant in frames.items():
+            if _carries_all_frames(variant, replace(bus, per=per)):
+                return (*overrides, f"bus.per={per}")
+    return ()
+
+
+def _with_compact_frames(scenario: Scenario) -> Scenario | None:
+    """Return the scenario with compact frames; None if it has them, or cannot have them."""
+    if scenario.run.link_frame != "compact":
+        with suppress(ConflictError):
+            return replace(scenario, run=replace(scenario.run, link_frame="compact"))
+    return None
+
+
+def _carries_all_frames(scenario: Scenario, bus: BusSettings) -> bool:
+    with suppress(ConflictError):
+        if bus.background_load + frame_load(scenario, bus) > 1.0:  # This needs no simulation.
+            return False
+        forecast = bus_forecast(replace(scenario, bus=bus))
+        return forecast is not None and not forecast.overloaded
+    return False
 
 
 def overload_fix(scenario: Scenario) -> tuple[str, ...]:
@@ -155,20 +211,16 @@ def overload_fix(scenario: Scenario) -> tuple[str, ...]:
 
     They select compact frames if possible, and then the shortest sending interval.
     """
-    bus, overrides = scenario.bus, []
+    bus, overrides = scenario.bus, list[str]()
     assert bus is not None
-    if scenario.run.link_frame != "compact":
-        with suppress(ConflictError):
-            scenario = replace(scenario, run=replace(scenario.run, link_frame="compact"))
-            overrides.append("run.link_frame=compact")
+    if (compact := _with_compact_frames(scenario)) is not None:
+        scenario, overrides = compact, [COMPACT]
     spare = 1.0 - bus.background_load
     busy_ticks = bus.every_ticks * frame_load(scenario, bus)
     min_ticks = max(ceil(busy_ticks / spare), bus.every_ticks)
     for ticks in range(min_ticks, min(min_ticks + INTERVALS_TRIED, AGE_TICKS_MAX + 1)):
-        with suppress(ConflictError):
-            forecast = bus_forecast(replace(scenario, bus=replace(bus, every_ticks=ticks)))
-            if forecast is not None and not forecast.overloaded:
-                return (*overrides, *[f"bus.every_ticks={ticks}"] * (ticks > bus.every_ticks))
+        if _carries_all_frames(scenario, replace(bus, every_ticks=ticks)):
+            return (*overrides, *[f"bus.every_ticks={ticks}"] * (ticks > bus.every_ticks))
     return ()
 
 

@@ -57,9 +57,28 @@ def has_built_in_rounds(scenario: Scenario) -> bool:
     return scenario.election.enabled and not scenario.has_step_boards
 
 
-def round_advice(scenario: Scenario) -> RoundAdvice:
-    """Analyse a scenario that `has_built_in_rounds`, without executing custom code."""
-    election, robot, bus = scenario.election, fixed_robot(scenario), bus_forecast(scenario)
+def leg_forecast(scenario: Scenario, leg: int) -> BusForecast | None:
+    """Return the forecast of a leg's links, numbered as in `leg_scenario`.
+
+    It includes the traffic of the other leg and of the ankle link where they share a line.
+    """
+    if (bus := bus_forecast(scenario)) is None:
+        return None
+    boards = scenario.legs[leg]
+    links = tuple(
+        link._replace(sender=link.sender - boards[0], receiver=link.receiver - boards[0])
+        for link in bus.links
+        if link.sender in boards and link.receiver in boards
+    )
+    return bus._replace(links=links)
+
+
+def round_advice(scenario: Scenario, bus: BusForecast | None = None) -> RoundAdvice:
+    """Analyse a scenario that `has_built_in_rounds`, without executing custom code.
+
+    For one of two legs, `bus` is its `leg_forecast`.
+    """
+    election, robot, bus = scenario.election, fixed_robot(scenario), bus or bus_forecast(scenario)
     phases = list(_phases(robot))
     if bus is not None:  # Sockets take part in the bus, but not in this analysis.
         kept = tuple(link for link in bus.links if max(link[:2]) < len(robot.boards))
@@ -88,25 +107,31 @@ def rounds_after_fault(scenario: Scenario) -> int | None:
     return max(rounds_needed(scenario, slowest, left) for left in scenario.network.after_faults())
 
 
-def election_remedy(scenario: Scenario, *, after_fault: bool = False) -> str:
+def election_remedy(
+    scenario: Scenario, bus: BusForecast | None = None, *, after_fault: bool = False
+) -> str:
     """Return the advice of `check` for elections that fail even if no frame is lost.
 
-    With `after_fault`, it includes the rounds that the detours of spare links need.
+    With `after_fault`, it includes the rounds that the detours of spare links need. For one
+    of two legs, `bus` is its `leg_forecast`.
     """
     if not has_built_in_rounds(scenario):
         return ""
     if scenario.has_two_legs:
-        legs = (leg_scenario(scenario, leg) for leg in range(len(scenario.legs)))
-        scenario = max(legs, key=_most_rounds)
-    fix = round_advice(scenario).fix
+        legs = [
+            (leg_scenario(scenario, leg), leg_forecast(scenario, leg))
+            for leg in range(len(scenario.legs))
+        ]
+        scenario, bus = max(legs, key=lambda leg: _most_rounds(*leg))
+    fix = round_advice(scenario, bus).fix
     if after_fault and (rounds := rounds_after_fault(scenario) or 0) > scenario.election.rounds:
         overrides = *fix, *round_overrides(scenario, rounds)
         fix = tuple({each.partition("=")[0]: each for each in overrides}.values())
     return f"these links need {set_options(fix)}" if fix else ""
 
 
-def _most_rounds(scenario: Scenario) -> int:
-    return rounds_after_fault(scenario) or round_advice(scenario).rounds_needed or 0
+def _most_rounds(scenario: Scenario, bus: BusForecast | None) -> int:
+    return rounds_after_fault(scenario) or round_advice(scenario, bus).rounds_needed or 0
 
 
 def round_overrides(scenario: Scenario, rounds: int) -> Iterator[str]:

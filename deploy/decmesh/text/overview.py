@@ -81,8 +81,8 @@ def overview(
         recoveries = fault_rows(run, trajectory, has_elections=has_elections)
     for label, line in recoveries:
         grid.add_row(label, Text(line))
-    for line in bus_lines(run.get("bus")):
-        grid.add_row("Bus", Text(line))
+    for number, line in enumerate(bus_lines(run.get("bus"))):
+        grid.add_row("" if number else "Bus", Text(line))
     for number, line in enumerate(mcu_lines(run.get("mcu") or {})):
         grid.add_row("" if number else "MCU", Text(line))
     if run["ticks_per_s"] is not None:

@@ -5,6 +5,7 @@ import json
 import pytest
 from msgspec.structs import replace
 
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.network.bus import bus_summary
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import simulated
@@ -12,11 +13,14 @@ from decmesh.scenario.bus_forecast import bus_forecast
 from decmesh.scenario.load import load
 from decmesh.stability.advice import stability_with_advice
 from decmesh.stability.agreement import agreement
-from decmesh.stability.bus import bus_warnings, delay_overrides, overload_fix
+from decmesh.stability.bus import bus_warnings, delay_overrides, overload_fix, wiring_fix
+from decmesh.stability.rounds import election_remedy
 from decmesh.stability.stability import stability
 from protocol.robot.states import State
 from tests.commands import decmesh
+from tests.decmesh.emulation import needs_mujoco
 
+COMPACT_FD = "bus.kind=can-fd", "run.link_frame=compact"
 BUSES = [
     '{kind="can-fd",ready_ms=0.4}',
     '{kind="can-fd",background_load=0.3}',
@@ -125,3 +129,45 @@ def test_check_reports_an_overload_and_the_starved_link():
     assert report["bus"]["load"] == pytest.approx(1.90, abs=0.01)
     assert "run.link_frame=compact" in report["warnings"][0]
     assert "knee → hip" in report["warnings"][1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "bus", "fix"),
+    [
+        ("biped", ["bus.kind=can-fd"], ("run.link_frame=compact", "bus.per=limb")),
+        ("biped", ["bus.kind=can-fd", "run.link_frame=compact"], ("bus.per=limb",)),
+        ("can-fd", ["bus.background_load=0.6"], ("bus.per=cable",)),
+        ("can-fd", ["bus.kind=can"], ()),
+        ("paper", ["bus.kind=uart", "bus.bit_rate=115200"], ()),
+    ],
+)
+def test_more_lines_are_suggested_only_if_they_cure_the_overload(name, bus, fix):
+    scenario = load(name, bus)
+    assert wiring_fix(scenario) == fix
+    assert ("bus.per" in next(bus_warnings(scenario, bus_forecast(scenario)))) == bool(fix)
+    assert bus_forecast(load(name, [*bus, *fix])).overloaded == (not fix)
+
+
+@pytest.mark.slow
+def test_the_forecast_bounds_the_load_of_each_line():
+    scenario = load("two-arms", [*COMPACT_FD, "bus.per=limb", "run.duration_s=0.2"])
+    forecast, measured = bus_forecast(scenario), bus_summary(simulated(scenario))
+    assert len(forecast.lines) > 1
+    for bound, line in zip(forecast.lines, measured.lines, strict=True):
+        assert bound.name == line.name
+        assert 0.7 * bound.load < line.load <= line.load_peak <= bound.load + 1e-9
+
+
+@pytest.mark.slow
+@needs_mujoco
+def test_the_advised_rounds_count_both_legs_on_a_shared_line():
+    bus = ["bus.data_bit_rate=10000000", "bus.ready_ms=0.57", "election.rounds=2"]
+    settings = [*COMPACT_FD, *bus, "event=[]", "run.duration_s=0.3"]
+    remedy = election_remedy(load("biped", settings))
+    failing = RunAnalysis(simulated(load("biped", settings)))
+    assert remedy
+    assert remedy in str(failing.verdicts)
+    advised = load("biped", [*settings, *remedy.split(" --set ")[1:]])
+    assert not RunAnalysis(simulated(advised)).failed_elections
+    assert not election_remedy(load("biped", [*settings, "bus.per=limb"]))

@@ -21,7 +21,7 @@ function timeToLeader({ time_to_leader_ms: times, time_to_leader_lower_bound: bo
   return ["Time to leader, median", `${text("p50")} ms`, `p99 ${text("p99")}, max ${text("max")}${note}`, bounds.max && WARNING];
 }
 
-function headline({ consensus, failed, bus_load: bus, mcu_peak: mcu }) {
+function headline({ consensus, failed, bus_load: bus, bus_line: line, mcu_peak: mcu }) {
   const found = [];
   if (consensus) {
     const { never, ...agreed } = consensus.rounds_to_agreement;
@@ -36,7 +36,7 @@ function headline({ consensus, failed, bus_load: bus, mcu_peak: mcu }) {
     found.push(["Latency, median", latency ? `${number(latency.p50)} ms` : "–", latency ? `max ${number(latency.max)}; ${covered}` : ""]);
     found.push(timeToLeader(consensus));
   }
-  if (Number.isFinite(bus)) found.push(["Bus load", `${number(100 * bus)} %`, ""]);
+  if (Number.isFinite(bus)) found.push(["Bus load", `${number(100 * bus)} %`, line ? `busiest line: ${line}` : ""]);
   if (Number.isFinite(mcu)) found.push(["MCU load, max", `${number(100 * mcu)} %`, "", mcu > 1 && SEVERE]);
   return found;
 }

@@ -220,6 +220,8 @@ def _bus(metrics: RunMetrics) -> Iterator[RunVerdict]:
         return
     if bus.dropped:
         message = f"the bus is overloaded and dropped {bus.dropped:,} of {bus.sent:,} frames"
+        if len(bus.lines) > 1 and (lines := [link.line for link in bus.links if link.dropped]):
+            message += f", on {', '.join(dict.fromkeys(lines))}"
         fix = "see decmesh check"
         if metrics.trajectory.scenario.has_step_boards:
             fix = "send fewer or shorter frames, or raise the bit rate"

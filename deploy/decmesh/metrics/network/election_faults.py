@@ -42,6 +42,7 @@ from decmesh.metrics.network.bus import BusSummary
 from decmesh.recording.epochs import ELECTION_FAULTS, Epochs
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
+from decmesh.scenario.bus_forecast import BusForecast
 from decmesh.stability.election_network import epoch_timing, loss_rate
 from decmesh.stability.rounds import election_remedy, has_built_in_rounds
 from decmesh.tabular.column_statistics import matching_spans
@@ -81,9 +82,16 @@ class ElectionFailures(NamedTuple):
 
 
 def election_failures(
-    run: Trajectory, epochs: Epochs, bus: BusSummary | None, times: RealtimeTimes | None = None
+    run: Trajectory,
+    epochs: Epochs,
+    bus: BusSummary | None,
+    times: RealtimeTimes | None = None,
+    forecast: BusForecast | None = None,
 ) -> ElectionFailures:
-    """Name the faults that made elections fail, and the settings that `check` would change."""
+    """Name the faults that made elections fail, and the settings that `check` would change.
+
+    For one of two legs, `forecast` is its `leg_forecast`.
+    """
     scenario, failed = run.scenario, _FailedElections(run, epochs)
     election = scenario.election
     cuts, absences = list(_link_faults(run, ("cut",))), list(map(_Suspect, outages(run)))
@@ -100,10 +108,7 @@ def election_failures(
     board_faults = [*absences, *_board_failures(run, of_rule=False), *_sensor_faults(run)]
     failed.attribute(board_faults, only=agreed & (winners == 0))
 
-    # In these elections, a missing frame matters even if all boards learn the maximum.
-    needs_every_frame = election.has_quorum or election.incomplete == "keep-last"
-    needs_every_frame |= election.air is not None or scenario.realtime is not None
-    by_network = ~agreed | needs_every_frame
+    by_network = ~agreed | _needs_every_frame(scenario)
     if bus is not None and (bus.dropped or any(link.starved for link in bus.links)):
         failed.attribute([_Suspect(Fault(0, run.end_tick, "the overloaded bus"))], only=by_network)
     delays = list(_link_faults(run, DELAYS))
@@ -111,7 +116,7 @@ def election_failures(
     failed.attribute(losses, only=by_network)
     if election.air is not None and not delays:  # The analysis of this channel is slow.
         needs_advice = bool(failed.unexplained.any())
-    fix = election_remedy(_with_recorded_links(run)) if needs_advice else ""
+    fix = election_remedy(_with_recorded_links(run), forecast) if needs_advice else ""
     if fix or not has_built_in_rounds(scenario):
         failed.attribute(delays, among=undelayed)
     if not fix and not _has_custom_rule(scenario):
@@ -122,7 +127,7 @@ def election_failures(
         failed.attribute(_Suspect(suspect.fault, election.period_ticks) for suspect in breakdowns)
     failed.attribute(_listed_overruns(run.scenario))
     is_unprovoked = bool(
-        failed.unexplained.any() or (fix and election_remedy(without_faults(scenario)))
+        failed.unexplained.any() or (fix and election_remedy(without_faults(scenario), forecast))
     )
     if times is not None:
         misses = _Suspect(Fault(0, run.end_tick, "missed deadlines"))
@@ -132,11 +137,17 @@ def election_failures(
 
     if scenario.spare_links and (down or absences):
         fix = election_remedy(_with_recorded_links(run), after_fault=True)
-    rest = int(failed.unexplained.sum())
-    reported = [suspect.fault for suspect in breakdowns]
+    rest, reported = int(failed.unexplained.sum()), [suspect.fault for suspect in breakdowns]
     unexplained = _unexplained_text(run, rest if failed.counts else None, reported) if rest else ""
     text = "; ".join(filter(None, [failed.cause_text(), fix or unexplained]))
     return ElectionFailures(text, is_unprovoked)
+
+
+def _needs_every_frame(scenario: Scenario) -> bool:
+    """Return whether a missing frame matters even if all boards learn the maximum."""
+    election = scenario.election
+    counts_frames = election.has_quorum or election.incomplete == "keep-last"
+    return counts_frames or election.air is not None or scenario.realtime is not None
 
 
 class _FailedElections:

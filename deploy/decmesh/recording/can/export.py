@@ -1,8 +1,10 @@
 """Export of a run's CAN traffic in the log format of `candump -L`, with DBC files."""
 
+from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack
+from operator import attrgetter
 from pathlib import Path
 from typing import NamedTuple
 
@@ -13,6 +15,9 @@ from decmesh.recording.can.identifiers import CODES, UNKNOWN, are_extended
 from decmesh.recording.can.traffic import BusTraffic, CanFrame, TickFrames, queued_traffic
 from decmesh.recording.source import RecordSource
 from decmesh.recording.time_range import TimeRange
+from decmesh.scenario.line_text import LINES_NAMED_MAX
+from decmesh.tabular.csv_file import write_csv_rows
+from plant_server.bus.frame_times import NS_PER_S
 from plant_server.bus.links import BusLayout, bus_layout
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.bus import padded_data
@@ -20,7 +25,8 @@ from protocol.wire.user_frames import CAN_DATA_BYTES_MAX, STANDARD_ID_MAX
 
 LOG, REASSEMBLED = "bus.log", "reassembled.log"
 DBC, STANDARD_DBC = "bus.dbc", "standard.dbc"
-INTERFACE = "can0"
+CHANNELS = "channels.csv"
+_end_ns = attrgetter("end_ns")
 
 
 class CanExport(NamedTuple):
@@ -44,7 +50,7 @@ class LineFormat(NamedTuple):
         is_fd = self.fd or len(frame.data) > CAN_DATA_BYTES_MAX
         separator = f"##{self.bit_rate_switch:d}" if is_fd else "#"
         data = padded_data(frame.data).hex().upper()
-        head = f"({seconds:010d}.{microseconds:06d}) {INTERFACE}"
+        head = f"({seconds:010d}.{microseconds:06d}) {_channel(frame.line)}"
         return f"{head} {frame.identifier:0{digits}X}{separator}{data}\n"
 
 
@@ -76,7 +82,18 @@ def export_can(
                 dbc_text(layout, scenario.joints, counts, scenario.ankles, standard=standard)
             )
     notes = [] if layout.user_frames else [*_notes(layout, counts, is_compact=is_compact)]
+    if len(layout.lines) > 1:
+        channels = [(_channel(index), line.name) for index, line in enumerate(layout.lines)]
+        files.append(folder / CHANNELS)
+        write_csv_rows([("channel", "line"), *channels], files[-1])
+        named = ", ".join(f"{channel} is {name}" for channel, name in channels[:LINES_NAMED_MAX])
+        notes.append(named + f"; {CHANNELS} lists all" * (len(channels) > LINES_NAMED_MAX))
     return CanExport(files, notes)
+
+
+def _channel(line: int) -> str:
+    """Name a line as a SocketCAN interface, from which converters take a channel number."""
+    return f"can{line}"
 
 
 def _can_layout(source: RecordSource) -> BusLayout | None:
@@ -105,11 +122,19 @@ def _frames_in_range(
     time_range: TimeRange,
     on_tick: Callable[[int], None],
 ) -> Iterator[CanFrame]:
-    """Yield the frames of all ticks. Raises `FailedError` if the run ends before the range."""
-    tick = None
+    """Yield all frames in the order of their ends. Raises `FailedError` for an empty range.
+
+    A frame that outlasts its tick is held back, because one on another line can overtake it.
+    """
+    tick, tick_ns = None, round(source.scenario.run.tick_s * NS_PER_S)
+    unfinished: list[CanFrame] = []
     for tick, frames in traffic:
-        yield from frames
+        started = sorted(unfinished + frames, key=_end_ns)
+        ended = bisect_right(started, (tick + 1) * tick_ns, key=_end_ns)
+        yield from started[:ended]
+        unfinished = started[ended:]
         on_tick(tick)
+    yield from unfinished
     if tick is None and time_range.start_s:
         line = f"{source.name} ends before {time_range.start_s:g} s; choose an earlier start"
         raise FailedError(ExitCode.BAD_INPUT, line)
@@ -123,7 +148,7 @@ def _write_logs(frames: Iterable[CanFrame], form: LineFormat, paths: list[Path])
         for frame in frames:
             for file, entry in zip(files, (frame, frame.reassembled), strict=False):
                 if entry is not None:
-                    file.write(form.line(entry))
+                    file.write(form.line(entry._replace(line=frame.line)))
                     counts[entry.identifier] += 1
     return counts
 

@@ -1,4 +1,4 @@
-"""The CAN frames of a recorded run, in the order in which they ended.
+"""The CAN frames of a recorded run, by the tick in which they started.
 
 The bus is recomputed from tick 0, so a time range is an exact excerpt of the whole run. Link faults
 act after the bus and do not appear.
@@ -42,6 +42,8 @@ class CanFrame(NamedTuple):
     data: bytes
     reassembled: "CanFrame | None" = None
     """The compact link frame that this fragment completes."""
+    line: int = 0
+    """Index into the layout's lines."""
 
 
 TickFrames = tuple[int, list[CanFrame]]
@@ -90,7 +92,11 @@ class BusTraffic:
             for tick, answers in _answers(chunk, range(self._ticks.stop)):
                 started = self._bus.step(tick, answers).transmissions
                 ordered = sorted(started, key=attrgetter("start_ns"))
-                frames = [frame for interval in ordered for frame in self._frames(interval)]
+                frames = [
+                    frame._replace(line=interval.line)
+                    for interval in ordered
+                    for frame in self._frames(interval)
+                ]
                 if tick in self._ticks:
                     yield tick, frames
 
@@ -123,7 +129,7 @@ class BusTraffic:
         if not unsent or unsent[0].ready_ns != frame.ready_ns:  # The rest may have been dropped.
             unsent = self._unsent[link] = self._fragments(link, frame)
         while now_ns < end_ns:
-            _, duration_ns, (_, identifier, data, whole) = unsent.popleft()
+            _, duration_ns, (_, identifier, data, whole, _) = unsent.popleft()
             now_ns += duration_ns
             yield CanFrame(now_ns, identifier, data, whole and whole._replace(end_ns=now_ns))
 

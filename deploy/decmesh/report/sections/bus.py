@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from decmesh.metrics.network.bus import BusLinkSummary, bus_lines
+from decmesh.metrics.network.bus import BusLineSummary, BusLinkSummary, bus_lines
 from decmesh.recording.bus_history import BusHistory
 from decmesh.report.charts.bus import LINKS_SHOWN_MAX, TICKS_SHOWN_MAX, bus_load, bus_timeline
 from decmesh.report.page import Block, Section
@@ -10,63 +10,85 @@ from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, by_leg, remarks
 from decmesh.report.sections.motion_and_elections import shown_epoch
 from decmesh.report.sections.run_table import NONE, run_table
+from decmesh.scenario.line_text import LINES_NAMED_MAX
 
 HEADER = ("link", "queued", "delivered", "late", "dropped", "mean delay", "max delay", "max gap")
+LINE_HEADER = ("line", "mean load", "peak load", "boards")
 
 
 def bus(runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None) -> Iterator[Section]:
     """Yield the section if any of the runs had a bus; `epoch` selects the election to draw."""
     buses = {run: totals for run in runs if (totals := run.analysis.bus) and totals.sent}
-    with_bus = list(buses)
+    with_bus, has_lines = list(buses), any(len(totals.lines) > 1 for totals in buses.values())
     if not with_bus:
         return
     blocks: list[Block] = [
         remark
         for run in with_bus
-        for remark in remarks(runs, [run], *bus_lines(buses[run]._asdict()))
+        for remark in remarks(runs, [run], next(bus_lines(buses[run].as_json())))
     ]
     blocks += pictures.add_per_run(
         "bus-load",
         with_bus,
         lambda run: bus_load(run.recording.trajectory, _history(run)),
         title="Bus load",
-        reading="Share of the time in which the bus was busy; with UARTs, the busiest line.",
+        reading="Share of the time in which the bus was busy."
+        + f" Each curve is one line, of at most {LINES_NAMED_MAX}." * has_lines,
         wide=True,
     )
-    votes = {
-        run.number: range(scene.first_tick, scene.first_tick + scene.rounds)
-        for run in with_bus
-        if (scene := shown_epoch(by_leg([run])[0], epoch)) is not None
-    }
-    blocks += pictures.add_per_run(
-        "bus-election",
-        [run for run in with_bus if run.number in votes],
-        lambda run: bus_timeline(run.recording, _history(run), votes[run.number]),
-        title="One election on the bus",
-        reading=(
-            "Each bar is a transmission; links are in order of priority, and a step board has one "
-            "row for all its neighbours. Grey lines separate the "
-            "ticks, and dashed lines mark the start of the election and the decision. At most "
-            f"{LINKS_SHOWN_MAX} links and {TICKS_SHOWN_MAX} ticks are shown."
-        ),
-        wide=True,
-    )
+    if has_lines:
+        lines = [(run, _line_cells(line)) for run in with_bus for line in buses[run].lines]
+        reading = "Only frames on the same line compete. The peak is that of any 100 ms."
+        blocks.append(run_table(runs, "Lines", reading, LINE_HEADER, lines, last_is_text=True))
+    blocks += _elections(with_bus, pictures, epoch)
     blocks.append(
         run_table(
             runs,
             "Frames on the bus (times in ms)",
             "Delay is the time from queuing to arrival, and a gap is a time without any arrival. "
             "Link faults, such as loss, act after the bus and are not counted here.",
-            HEADER,
-            [(run, _cells(link)) for run in with_bus for link in buses[run].links],
+            [*HEADER, *["line"] * has_lines],
+            [
+                (run, _cells(link) + [link.line] * has_lines)
+                for run in with_bus
+                for link in buses[run].links
+            ],
+            last_is_text=has_lines,
         )
     )
     yield Section("bus", "Bus", blocks)
 
 
+def _elections(with_bus: list[ReportedRun], pictures: Pictures, epoch: int | None) -> list[Block]:
+    votes = {
+        run.number: range(scene.first_tick, scene.first_tick + scene.rounds)
+        for run in with_bus
+        if (scene := shown_epoch(by_leg([run])[0], epoch)) is not None
+    }
+    figures = pictures.add_per_run(
+        "bus-election",
+        [run for run in with_bus if run.number in votes],
+        lambda run: bus_timeline(run.recording, _history(run), votes[run.number]),
+        title="One election on the bus",
+        reading=(
+            "Each bar is a transmission; links are in order of priority, and a step board has one "
+            "row for all its neighbours on a line. Grey lines separate the "
+            "ticks, and dashed lines mark the start of the election and the decision. At most "
+            f"{LINKS_SHOWN_MAX} links and {TICKS_SHOWN_MAX} ticks are shown."
+        ),
+        wide=True,
+    )
+    return [*figures]
+
+
 def _history(run: ReportedRun) -> BusHistory:
     assert run.recording.trajectory.bus is not None
     return run.recording.trajectory.bus
+
+
+def _line_cells(line: BusLineSummary) -> list[str]:
+    loads = (f"{100 * load:.1f} %" for load in (line.load, line.load_peak))
+    return [line.name, *loads, ", ".join(line.joints)]
 
 
 def _cells(link: BusLinkSummary) -> list[str]:
