@@ -60,10 +60,11 @@ class LinkTiming(NamedTuple):
         if self.ready_ms is None:
             yield from (note + self.advice for note in rounding_notes(name, time_ms, self.tick_ms))
             return
+        alone = " alone" * (ticks is None)  # Delay and jitter together can make a frame later.
         ticks = self.late_ticks(time_ms) if ticks is None else ticks
         if round(time_ms / self.tick_ms, 9) != ticks:
             late = f"a frame {'up to ' * (name == 'jitter')}{counted(ticks, 'tick')}"
             yield (
-                f"with {READY_KEY} = {self.ready_ms:g}, a {name} of {time_ms:.10g} ms makes"
+                f"with {READY_KEY} = {self.ready_ms:g}, a {name} of {time_ms:.10g} ms{alone} makes"
                 f" {late if ticks else 'no frame'} late"
             )

@@ -76,7 +76,7 @@ def test_a_claim_is_tested_with_its_own_delay(tmp_path: Path) -> None:
 def test_live_commands_use_the_key() -> None:
     scenario = load("paper", [READY])
     assert status(Twin(scenario).lockstep, PlantWatch(scenario.joints)).ready_ms == 0.4
-    with pytest.warns(UserWarning, match="1.5 ms makes a frame 1 tick late"):
+    with pytest.warns(UserWarning, match="1.5 ms alone makes a frame 1 tick late"):
         decmesh.Robot("paper", set={"network.ready_ms": 0.4}).do("delay", delay_ms=1.5)
 
 

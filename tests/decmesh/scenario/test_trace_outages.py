@@ -89,6 +89,7 @@ def test_iso_timestamps(stamp: str) -> None:
             "a : [0], 64 bytes, 2.00 ms (2.00 avg, 0% loss)\na : xmt/rcv/%loss = 2/1/50%",
             [(0, 1, 0), (1, 0, 1)],
         ),
+        ("\x1b[32ma (10.0.0.2)\xa0: [0], 64 bytes, 2.00 ms\x1b[0m", [(0, 1, 0)]),
         ("time_s,rtt_ms\n0,2\n1,-1.0", [(0, 1, 0), (1, 0, 1)]),
         ("time_s,delay_ms,status\n0,2,OK\n1,5000,TimedOut", [(0, 2, 0), (1, 0, 1)]),
         ("time_s,delay_ms,success\n0,2,1\n1,x,0", [(0, 2, 0), (1, 0, 1)]),

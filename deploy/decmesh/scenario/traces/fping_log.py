@@ -17,9 +17,10 @@ from decmesh.scenario.traces.samples import Trace
 from decmesh.scenario.traces.timestamps import NUMBER, parse_number, split_timestamp
 from decmesh.tabular.table_rows import TableError, TextLine, leading
 
-_REQUEST = re.compile(rf"(\S+) +: \[(\d{{1,9}})\], (?:\d+ bytes, ({NUMBER}) ms|timed out)")
-_SUMMARY = re.compile(r"(\S+) +: xmt/rcv/%\w+ = (\d{1,9})/(\d{1,9})/")
-_ROW = re.compile(rf"(\S+) +:((?: +(?:{NUMBER}|-))++)")
+_HOST = r"(\S+)(?: \(\S+\))? :"
+_REQUEST = re.compile(rf"{_HOST} \[(\d{{1,9}})\], (?:\d+ bytes, ({NUMBER}) ms|timed out)")
+_SUMMARY = re.compile(rf"{_HOST} xmt/rcv/%\w+ = (\d{{1,9}})/(\d{{1,9}})/")
+_ROW = re.compile(rf"{_HOST}((?: +(?:{NUMBER}|-))++)")
 _COMMAND = re.compile(r"(?:^|[ /])fping6? ")
 _PERIOD = re.compile(rf" (?:-[a-zA-Z]*p ?|--period[= ])({NUMBER})(?!\S)")
 _DAMAGED = re.compile(r" : \[")
@@ -39,7 +40,7 @@ class _Log:
 
     def add(self, line: TextLine) -> None:
         previous_s = next(reversed(self.sent_s.values()), None)
-        time_s, text = split_timestamp(line.text.strip(), previous_s)
+        time_s, text = split_timestamp(line.text, previous_s)
         if request := _REQUEST.match(text):
             self._add_host(request[1])
             index = int(request[2])
@@ -76,7 +77,7 @@ class _Log:
 
 def is_fping_log(lines: Sequence[TextLine]) -> bool:
     """Return whether a file starts like the output of fping."""
-    texts = [line.text.strip() for line in leading(lines) if not line.is_comment]
+    texts = [split_timestamp(line.text, None)[1] for line in leading(lines) if not line.is_comment]
     starts = (text[:LINE_LENGTH_MAX] for text in texts)
     if any(_REQUEST.search(text) or _SUMMARY.search(text) for text in starts):
         return True

@@ -58,9 +58,8 @@ class _Log:
     """An unrecognised line, which is an error if another request follows."""
 
     def add(self, line: TextLine) -> None:
-        text = " ".join(line.text[:LINE_LENGTH_MAX].split())
         previous_s = next(reversed(self.sent_s.values()), None)
-        time_s, text = split_timestamp(text, previous_s)
+        time_s, text = split_timestamp(line.text[:LINE_LENGTH_MAX], previous_s)
         if sequence := _SEQUENCE.search(text):
             if self.unknown:
                 raise line_error(self.unknown, "is not output of ping; correct or remove the line")

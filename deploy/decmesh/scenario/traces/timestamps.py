@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 
 DAY_S = 86_400
 NUMBER = r"\d{1,12}(?:[.,]\d{1,9})?"
+_COLOUR = re.compile(r"\x1b\[[\d;]*[mK]")
 _UNIX_TIME = re.compile(rf"\[?(?=\d{{9}})({NUMBER})[\]: ]+")
 _ISO_TIME = re.compile(
     r"\[?(\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d([.,]\d{1,9})?(?:Z| ?[+-]\d\d(?::?\d\d)?)?)[\]:,;| ]+"
@@ -18,10 +19,12 @@ def parse_number(text: str) -> float:
 
 
 def split_timestamp(text: str, previous_s: float | None) -> tuple[float | None, str]:
-    """Return a line's time and the rest. Whole seconds are too coarse, and give no time.
+    """Return a line's time, and the rest with plain spaces and without colours.
 
-    A time of day lies on the day that brings it closest to `previous_s`.
+    Whole seconds are too coarse, and give no time. A time of day lies on the day that brings it
+    closest to `previous_s`.
     """
+    text = " ".join(_COLOUR.sub("", text).split())
     if unix := _UNIX_TIME.match(text):
         return None if unix[1].isdigit() else parse_number(unix[1]), text[unix.end() :]
     if iso := _ISO_TIME.match(text):
