@@ -130,7 +130,7 @@ def logs(tmp_path_factory: pytest.TempPathFactory) -> list[Recorded]:
 def test_no_outage_is_shorter_than_it_was(logs: list[Recorded]) -> None:
     for case, (log, total_s) in zip(CASES, logs, strict=True):
         trace = read_trace(str(log))
-        longest_s = max(outages_s(trace))
+        longest_s = max(outages_s(trace), default=0.0)
         assert longest_s <= 2 * total_s, case
         # Without timestamps, a starved ping looks like a slow one; the reader then advises -D.
         is_advised = case[0] == "untimed" and "ping -D" in " ".join(trace.notes)

@@ -134,7 +134,7 @@ def _sockets(
 
 def _network_conflicts(tree: dict[str, Any], run: RunTable) -> Iterator[str]:
     if (table := _if_valid(NetworkTable, tree.get("network", {}))) is not None:
-        yield from table.ready_conflicts(run.tick_ms, has_bus=bool(tree.get("bus")))
+        yield from table.ready_conflicts(run.tick_ms, has_bus="bus" in tree)
         try:
             table.timeout_ticks(run.tick_ms)
         except ResolutionError as error:
