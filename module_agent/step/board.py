@@ -25,7 +25,14 @@ from module_agent.firmware.links.link_receiver import missing_link
 from module_agent.step.engine import NO_LEADER, StepEngine, StepInputs, StepOutputs
 from module_agent.step.receiver import UserFrameReceiver
 from protocol.robot.body_changes import SegmentOrder, restore_com_forward
-from protocol.robot.bus import BroadcastOrder, BusOrder, FrameOrder, decode_frame_order, padded_data
+from protocol.robot.bus import (
+    BroadcastOrder,
+    BusOrder,
+    BusSettings,
+    FrameOrder,
+    decode_frame_order,
+    padded_data,
+)
 from protocol.robot.events import ANY, LinkOrder, ReferenceOrder, decode_board_command
 from protocol.robot.states import COUNTERS, FaultCode, State
 from protocol.wire.frames import (
@@ -63,7 +70,7 @@ class StepBoard(Firmware):
         self._commanded = config
         """The configuration with the current reference and segment."""
         self._limits = frame_limits(config.bus, config.tick_s)
-        self._pads = config.bus is not None and config.bus.kind == "can-fd"
+        self._pads = pads_frames(config.bus)
         self.present_bits = present_bits(config)
         self._rejected: Counter[Reason] = Counter()
         self._first_tick = self._synced_tick = 0
@@ -248,6 +255,11 @@ class StepBoard(Firmware):
         for receiver in self.receivers:
             counted += receiver.rejected.get(reason, 0)
         return counted
+
+
+def pads_frames(bus: BusSettings | None) -> bool:
+    """Return whether a bus pads user frames. Only CAN-FD lacks some sizes."""
+    return bus is not None and bus.kind == "can-fd"
 
 
 def present_bits(config: BoardConfig) -> list[int]:

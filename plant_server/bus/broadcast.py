@@ -9,7 +9,8 @@ Rule 3: on its first cable, a frame has the same draws as for the neighbour, whi
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import permutations
 from typing import NamedTuple
 
 from plant_server.bus.lines import BusLine
@@ -23,10 +24,38 @@ from protocol.wire.user_frames import RECEIVED_MAX, SENT_MAX, UserFrame
 
 TRAVEL_TICKS_MAX = 63
 """A frame that would be later than this is lost, as on a single link."""
-Arrival = tuple[int, int, int, int]
-"""The sender, the sending tick, the place and the line of a frame that has left the bus."""
 Reach = dict[int, tuple[int, ...]]
 """By receiver, the delay of each copy of a frame, in ticks."""
+
+
+class Arrival(NamedTuple):
+    """A user frame that has left one line."""
+
+    arrived_ns: int
+    sender: int
+    tick: int
+    """The tick in which it was sent."""
+    place: int
+    line: int
+    routes: int
+    """A mask of the sender's neighbours that it counts for."""
+
+
+class Passage(NamedTuple):
+    """A frame on its way to one board beyond the neighbours of its sender."""
+
+    sender: int
+    tick: int
+    place: int
+    line: int
+    receiver: int
+    late_ticks: tuple[int, ...]
+    """The delay of each copy."""
+    frame: UserFrame
+
+
+_FrameOnLine = tuple[int, int, int, int]
+"""Sender, sending tick, place and line, as the first fields of a `Passage`."""
 
 
 class Cables:
@@ -70,15 +99,6 @@ class Cables:
         return following != previous and line_of((previous, board)) == line_of((board, following))
 
 
-class _Sent(NamedTuple):
-    """The frames that one board sent in one tick."""
-
-    frames: Sequence[UserFrame]
-    reaches: list[Reach]
-    incarnations: Sequence[int]
-    """The boards that were present then."""
-
-
 class Broadcast:
     """Lists the frames that each board receives. In each tick, call `open`, `order`, `close`."""
 
@@ -92,6 +112,13 @@ class Broadcast:
     ) -> None:
         self._adjacency = adjacency
         self._members = [frozenset(line.senders) for line in lines]
+        self._common_line = {
+            (sender, receiver): index
+            for index, line in enumerate(lines)
+            for sender, receiver in permutations(line.senders, 2)
+            if receiver not in adjacency[sender]
+        }
+        """For each pair of boards that are on one line, but not neighbours."""
         self.cables = Cables(faults, seed=seed, lines=lines)
         self._answers: Sequence[TorqueFrame | None] = ()
         self._arrivals: Sequence[Arrival] = ()
@@ -99,10 +126,10 @@ class Broadcast:
         """The incarnations that completed the previous tick."""
         self._newest = [0] * len(adjacency)
         """The newest incarnation of each board, even if it has left."""
-        self._sent: dict[int, dict[int, _Sent]] = {}
-        """By sending tick and sender."""
-        self._late: defaultdict[int, list[tuple[int, int, _Sent, int]]] = defaultdict(list)
-        """By due tick: the sender, the receiver, and the frame's batch and place."""
+        self._held: dict[int, dict[_FrameOnLine, list[Passage]]] = {}
+        """The frames that have not left the bus, by sending tick."""
+        self._late: defaultdict[int, list[Passage]] = defaultdict(list)
+        """One entry per delayed copy, by due tick."""
         self._direct: list[bytearray] = []
         self._passed: list[list[PassedFrame]] = []
 
@@ -115,27 +142,23 @@ class Broadcast:
 
     def open(self, tick: int, incarnations: Sequence[int]) -> None:
         """Draw the faults of the previous tick's frames, and sort out those that are due."""
-        self._newest = [new or old for new, old in zip(incarnations, self._newest, strict=True)]
+        self._follow_incarnations(incarnations)
         self._draw(tick - 1, incarnations)
         self._direct = [bytearray() for _ in incarnations]
         self._passed = [[] for _ in incarnations]
-        for sender, receiver, sent, place in self._late.pop(tick, ()):
-            self._pass_on(sender, receiver, sent, place)
-        for sender, sent_tick, place, line in self._arrivals:
-            age, neighbours = tick - 1 - sent_tick, self._adjacency[sender]
-            members = self._members[line]
-            for receiver in members.intersection(neighbours):
-                self._direct[receiver] += bytes(
-                    (self._adjacency[receiver].index(sender), age, place)
-                )
-            if (batch := self._sent.get(sent_tick, {}).get(sender)) is None:
-                continue
-            for receiver, copies in batch.reaches[place].items():
-                for late in () if receiver in neighbours or receiver not in members else copies:
+        for passage in self._late.pop(tick, ()):
+            self._pass_on(passage)
+        for _, sender, sent_tick, place, line, _ in self._arrivals:
+            age = tick - 1 - sent_tick
+            for receiver in self._members[line].intersection(self._adjacency[sender]):
+                link = self._adjacency[receiver].index(sender)
+                self._direct[receiver] += bytes((link, age, place))
+            for passage in self._held.get(sent_tick, {}).pop((sender, sent_tick, place, line), ()):
+                for late in passage.late_ticks:
                     if not late:
-                        self._pass_on(sender, receiver, batch, place)
+                        self._pass_on(passage)
                     elif age + late <= TRAVEL_TICKS_MAX:
-                        self._late[tick + late].append((sender, receiver, batch, place))
+                        self._late[tick + late].append(passage)
 
     def order(self, board: int, command: bytes) -> BroadcastOrder:
         """Return the order that lists a board's frames of the open tick."""
@@ -143,9 +166,40 @@ class Broadcast:
         excess = max(len(passed) - RECEIVED_MAX, 0)
         return BroadcastOrder(bytes(self._direct[board]), command, passed[:RECEIVED_MAX], excess)
 
+    def knows_boards(self, incarnations: Sequence[int]) -> bool:
+        """Return whether the last two ticks had these boards."""
+        return self._answered == incarnations == _incarnations(self._answers)
+
+    def export_passages(self) -> Iterator[tuple[int | None, Passage]]:
+        """Yield the frames under way, each with its due tick, or None while it is on the bus."""
+        for frames in self._held.values():
+            for passages in frames.values():
+                yield from ((None, passage) for passage in passages)
+        for due_tick, passages in self._late.items():
+            yield from ((due_tick, passage) for passage in passages)
+
+    def import_passages(self, passages: Iterable[tuple[int | None, Passage]]) -> None:
+        """Replace the frames under way."""
+        self._held, self._late = {}, defaultdict(list)
+        for due_tick, passage in passages:
+            if due_tick is None:
+                self._hold(passage)
+            else:
+                self._late[due_tick].append(passage)
+
+    def _follow_incarnations(self, incarnations: Sequence[int]) -> None:
+        """Forget the frames whose sender or receiver has been replaced."""
+        new = {i for i, old in enumerate(self._newest) if incarnations[i] not in (0, old)}
+        if new:
+            self._newest = [now or old for now, old in zip(incarnations, self._newest, strict=True)]
+            entries = list(self.export_passages())
+            self.import_passages(
+                (due, one) for due, one in entries if new.isdisjoint((one.sender, one.receiver))
+            )
+
     def _draw(self, tick: int, incarnations: Sequence[int]) -> None:
         """Draw the reach of a tick's frames. Those of a board that has just left are void."""
-        answered = [answer.incarnation if answer else 0 for answer in self._answers]
+        answered = _incarnations(self._answers)
         if answered and answered != self._answered:
             new = {i for i, old in enumerate(self._answered) if answered[i] not in (0, old)}
             for link, model in self.cables.models.items():
@@ -153,22 +207,22 @@ class Broadcast:
                     model.restart()
             self._answered = answered
         self.cables.advance(tick)
-        self._sent.pop(tick - AGE_TICKS_MAX, None)
-        self._sent[tick] = {
-            sender: _Sent(
-                answer.frames,
-                [self.cables.reach(sender, tick, place) for place in range(len(answer.frames))],
-                answered,
-            )
-            for sender, answer in enumerate(self._answers)
-            if answer and answer.incarnation == incarnations[sender]
-        }
+        self._held.pop(tick - AGE_TICKS_MAX, None)
+        for sender, answer in enumerate(self._answers):
+            if not answer or answer.incarnation != incarnations[sender]:
+                continue
+            for place, frame in enumerate(answer.frames):
+                for receiver, late in self.cables.reach(sender, tick, place).items():
+                    line = self._common_line.get((sender, receiver))
+                    if line is not None and 0 != answered[receiver] == self._newest[receiver]:
+                        self._hold(Passage(sender, tick, place, line, receiver, late, frame))
 
-    def _pass_on(self, sender: int, receiver: int, sent: _Sent, place: int) -> None:
-        """Deliver a frame, unless its sender or its receiver is newer than the frame."""
-        if all(sent.incarnations[board] == self._newest[board] for board in (sender, receiver)):
-            position = len(self._direct[receiver]) // 3
-            self._passed[receiver].append((position, *sent.frames[place]))
+    def _hold(self, passage: Passage) -> None:
+        self._held.setdefault(passage.tick, {}).setdefault(passage[:4], []).append(passage)
+
+    def _pass_on(self, passage: Passage) -> None:
+        position = len(self._direct[passage.receiver]) // 3
+        self._passed[passage.receiver].append((position, *passage.frame))
 
     def _as_queued(self, tick: int, answers: Iterable[TorqueFrame | None]) -> list[Arrival]:
         """Return the arrivals if transmission takes no time."""
@@ -178,11 +232,15 @@ class Broadcast:
             for place, frame in enumerate(answer.frames if answer else ())
         )
         return [
-            (sender, tick, place, line)
+            Arrival(0, sender, tick, place, line, routes=0)
             for _, sender, place in queued
             for line, members in enumerate(self._members)
             if sender in members
         ]
+
+
+def _incarnations(answers: Iterable[TorqueFrame | None]) -> list[int]:
+    return [answer.incarnation if answer else 0 for answer in answers]
 
 
 def passed_boards(lines: Iterable[BusLine]) -> frozenset[int]:

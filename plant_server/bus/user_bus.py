@@ -8,7 +8,7 @@ Rule 3: a frame counts for the link to each neighbour that is present from its q
         arrival. The frames of one tick have one status, and are delivered only if all of them are.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from operator import attrgetter, itemgetter
 from typing import NamedTuple
@@ -70,8 +70,6 @@ class UserBusState(NamedTuple):
     arbiters: list[ArbiterState]
     lines: list[LineState]
     pending: list[PendingFrame]
-    delivered: list[bytes]
-    """The entries of each board's next `FrameOrder`."""
     arrivals: list[Arrival]
 
 
@@ -80,11 +78,18 @@ class _Route:
     """The way of a board's frames to one neighbour."""
 
     link: Link
-    place: int
-    """The sender's place among the receiver's neighbours."""
+    bit: int
+    """Its bit in a mask of the sender's neighbours."""
     tally: LinkTally
     arrival_tick: int = -1
     """The last tick in which a frame arrived."""
+
+
+def _mask(routes: Iterable[_Route]) -> int:
+    mask = 0
+    for route in routes:
+        mask |= route.bit
+    return mask
 
 
 @dataclass(slots=True)
@@ -128,7 +133,7 @@ class UserBus(RobotBus):
             self._arbiters.append(arbiter := UserArbiter(settings, index, line.senders, start_ns))
             self._ports.append(ports := {board: _Port(board, arbiter) for board in line.senders})
             for link in line.links:
-                route = _Route(link, self._link_indices[link[1], link[0]], self.tallies[link])
+                route = _Route(link, 1 << self._link_indices[link], self.tallies[link])
                 ports[link[0]].routes.append(route)
         self._all_ports = [port for ports in self._ports for port in ports.values()]
         self._limits = frame_limits(layout.settings, layout.tick_s)
@@ -157,17 +162,14 @@ class UserBus(RobotBus):
             arbiters.append(state)
             for frame, is_ending in frames:
                 batch = self._ports[line][frame.sender].batches[frame.ready_ns // self.tick_ns]
-                mask = sum(1 << self._link_indices[route.link] for route in batch.routes)
                 dropped = batch.status is BusStatus.DROPPED
-                pending.append(PendingFrame(line, mask, dropped, is_ending, frame))
+                pending.append(PendingFrame(line, _mask(batch.routes), dropped, is_ending, frame))
         lines = [*map(LineState, self._busy_ns, self._free_ns)]
-        return UserBusState(
-            self.senders, self.tallies, arbiters, lines, pending, self._delivered, self.arrivals
-        )
+        return UserBusState(self.senders, self.tallies, arbiters, lines, pending, self.arrivals)
 
-    def import_user_state(self, state: UserBusState, ticks: int) -> None:
-        """Continue from an exported state that the native tick loop has advanced by `ticks`."""
-        self.ticks += ticks
+    def import_user_state(self, state: UserBusState, ticks: range) -> None:
+        """Continue from an exported state that the native tick loop has run for `ticks`."""
+        self.ticks += len(ticks)
         self.senders.update(state.senders)
         for port in self._all_ports:
             port.batches.clear()
@@ -175,7 +177,7 @@ class UserBus(RobotBus):
                 route.tally = self.tallies[route.link] = state.tallies[route.link]
         self._busy_ns = [line.busy_ns for line in state.lines]
         self._free_ns = [line.free_ns for line in state.lines]
-        self._delivered, self.arrivals = state.delivered, state.arrivals
+        self._list(state.arrivals, ticks[-1])
         for line, arbiter in enumerate(self._arbiters):
             frames = [(each.frame, each.is_ending) for each in state.pending if each.line == line]
             arbiter.import_user_state(state.arbiters[line], frames)
@@ -213,11 +215,23 @@ class UserBus(RobotBus):
     def _deliver(
         self, arrived: list[tuple[int, int, BusFrame]], tick: int, settled: Settled
     ) -> None:
-        """List the frames that have arrived, each with its time and line, for the next tick."""
-        self._delivered, self.arrivals = [b""] * len(self._delivered), []
+        """Settle the frames that have arrived, each with its time and line."""
+        arrivals = []
         for arrived_ns, line, frame in arrived:
-            self.arrivals.append((frame.sender, frame.ready_ns // self.tick_ns, frame.place, line))
-            self._settle(self._ports[line][frame.sender], frame, arrived_ns, tick, settled)
+            port, sent_tick = self._ports[line][frame.sender], frame.ready_ns // self.tick_ns
+            routes = _mask(port.batches[sent_tick].routes)
+            arrivals.append(Arrival(arrived_ns, frame.sender, sent_tick, frame.place, line, routes))
+            self._settle(port, frame, arrived_ns, tick, settled)
+        self._list(arrivals, tick)
+
+    def _list(self, arrivals: list[Arrival], tick: int) -> None:
+        """Prepare each board's next order from the arrivals of a tick."""
+        self.arrivals, self._delivered = arrivals, [b""] * len(self._delivered)
+        for _, sender, sent_tick, place, _, routes in arrivals:
+            for link, receiver in enumerate(self.layout.adjacency[sender]):
+                if routes >> link & 1:
+                    place_there = self._link_indices[receiver, sender]
+                    self._delivered[receiver] += bytes((place_there, tick - sent_tick, place))
 
     def _end_tick(self, port: _Port, tick: int, settled: Settled) -> None:
         """Drop the frames that have timed out, and count the gaps of the routes."""
@@ -232,7 +246,7 @@ class UserBus(RobotBus):
         line, mask, dropped, _, frame = pending
         port, tick = self._ports[line][frame.sender], frame.ready_ns // self.tick_ns
         if tick not in port.batches:
-            routes = [each for each in port.routes if mask >> self._link_indices[each.link] & 1]
+            routes = [each for each in port.routes if mask & each.bit]
             status = BusStatus.DROPPED if dropped else BusStatus.DELIVERED
             port.batches[tick] = _Batch(routes, 0, status)
         port.batches[tick].unsettled += 1
@@ -286,6 +300,5 @@ class UserBus(RobotBus):
             route.tally.settle(delay_ns, age)
             if delay_ns is not None:
                 route.arrival_tick = tick
-                self._delivered[route.link[1]] += bytes((route.place, age, frame.place))
             if not batch.unsettled:
                 settled[route.link, sent_tick] = batch.status

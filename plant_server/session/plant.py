@@ -141,7 +141,7 @@ class Plant:
             passes_absent=passed_boards(lines),
         )
         links, seed = self.roster.links, config.run.seed
-        self._broadcast = (
+        self.broadcast = (
             Broadcast(config.adjacency, links, seed=seed, lines=lines) if lines else None
         )
         self.bus = None if config.bus is None else bus_of(config.bus)
@@ -241,8 +241,8 @@ class Plant:
 
     def _change_links(self, command: LinkCommand) -> None:
         self.roster.change(command)
-        if self._broadcast is not None:
-            for link, model in self._broadcast.cables.models.items():
+        if self.broadcast is not None:
+            for link, model in self.broadcast.cables.models.items():
                 if applies_to(command, *link):
                     model.change(self.roster.links[link])
 
@@ -310,10 +310,17 @@ class Plant:
             self._abandon_joint(board, why)
 
     def start_tick(self) -> None:
-        """Lock the body during warm-up, and record any change of the network's partitions."""
+        """Prepare the tick, and sort out the broadcast frames that are due in it."""
+        self.prepare_tick()
+        if self.broadcast is not None:
+            self.broadcast.open(self.tick, self.roster.incarnations)
+
+    def prepare_tick(self) -> None:
+        """Lock the body during warm-up, and record any change of the network's partitions.
+
+        Unlike `start_tick`, it can be repeated if the native loop leaves the tick to Python.
+        """
         self.body.locked = self.tick < 0
-        if self._broadcast is not None:
-            self._broadcast.open(self.tick, self.roster.incarnations)
         sides = self.roster.sides()
         if sides != self._sides:
             self._sides = sides
@@ -329,8 +336,8 @@ class Plant:
         head = self.run_id, roster.incarnations[board], tick, readings[:ROLL_START]
         tail = (neighbours, roll) if (roll := readings[ROLL_START:]) else (neighbours,)
         is_holder = self.config.body is not None and not neighbours
-        if isinstance(self.bus, UserBus) and (tick > 0 or self._broadcast) and not is_holder:
-            source = self._broadcast or self.bus
+        if isinstance(self.bus, UserBus) and (tick > 0 or self.broadcast) and not is_holder:
+            source = self.broadcast or self.bus
             order = encode_board_command(source.order(board, roster.command_for(board)))
             return encode_fields(Observation, (*head, order, *tail))
         if self.bus is None or set(delivered := self.bus.delivered_to(board)) <= {1}:
@@ -415,8 +422,7 @@ class Plant:
         self.roster.complete(tick, answers)
         if self.bus is not None and tick >= 0:
             self.bus.step(tick, self.latest)
-        if self._broadcast is not None and isinstance(self.bus, UserBus):
-            self._broadcast.close(tick, self.latest, self.bus.arrivals if tick >= 0 else None)
+        self.close_broadcast(tick)
         if self.platform.moves and tick >= 0:
             self._step_on_moving_support(applied)
         else:
@@ -428,6 +434,11 @@ class Plant:
         return TickRecord._make(
             (tick, angles, rates, tuple(applied), tuple(answers), events, *feet)
         )
+
+    def close_broadcast(self, tick: int) -> None:
+        """Pass a tick's frames to the broadcast, after the bus has run through that tick."""
+        if self.broadcast is not None and isinstance(self.bus, UserBus):
+            self.broadcast.close(tick, self.latest, self.bus.arrivals if tick >= 0 else None)
 
     def _finish_tick(self, tick: int) -> None:
         self.tick = tick + 1

@@ -204,6 +204,11 @@ def broadcast_conflicts(bus: BusSettings, *, has_step_boards: bool) -> Iterator[
         )
 
 
+def joins_ankles(bus: BusSettings | None) -> bool:
+    """Return whether step boards on two legs have a cable between their ankles."""
+    return bus is not None and bus.broadcast and bus.shared
+
+
 def padded_length(data_bytes: int) -> int:
     """Return the smallest data field of CAN-FD that holds up to 64 bytes."""
     return CAN_FD_LENGTHS[bisect_left(CAN_FD_LENGTHS, data_bytes)]

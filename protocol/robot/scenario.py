@@ -30,7 +30,7 @@ from protocol.robot.biped import (
     with_ankle_link,
 )
 from protocol.robot.biped_conflicts import feature_conflicts, unsupported_command
-from protocol.robot.bus import BusSettings, broadcast_conflicts, bus_conflicts
+from protocol.robot.bus import BusSettings, broadcast_conflicts, bus_conflicts, joins_ankles
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.compact_limits import AGE_NONE, EPOCH_MAX, ROUND_MAX
 from protocol.robot.compiled_conflicts import compiled_conflicts
@@ -241,8 +241,7 @@ class Scenario(
     def has_ankle_link(self) -> bool:
         """Whether a cable connects the ankles of two legs."""
         if self.has_step_boards:
-            bus = self.bus
-            return self.body is not None and bus is not None and bus.broadcast and bus.shared
+            return self.body is not None and joins_ankles(self.bus)
         return self.body is not None and self.failsafe.operational
 
     @cached_property

@@ -376,10 +376,10 @@ def event_context(
 
 
 def with_two_legs(
-    context: EventContext, failsafe: FailsafeTable, *, roll: bool = True
+    context: EventContext, failsafe: FailsafeTable, *, roll: bool = True, may_link: bool = True
 ) -> EventContext:
     """Return the context of a robot whose boards are the result of `split_legs`."""
-    has_link = failsafe.resolved().operational
+    has_link = may_link and failsafe.resolved().operational
     adjacency = with_ankle_link(context.adjacency) if has_link else context.adjacency
     hips = [leg[-1] for leg in LEGS]
     sensors = [

@@ -68,6 +68,7 @@ from plant_server.session.socket_rules import check_socket_events
 from plant_server.session.step_check import check_steps, with_enough_steps
 from protocol.process import scenario_loader
 from protocol.robot.biped import Biped
+from protocol.robot.bus import joins_ankles
 from protocol.robot.hardware import BOARDS_MAX, EstimatorSpec, FootSpec, UnattendedJoint
 from protocol.robot.leg_rules import FIRST_LEG_RULES
 from protocol.robot.network import Network, network_of, with_links
@@ -285,17 +286,7 @@ def _resolve(
     context = event_context(
         table.run, table.board, folders, reach=table.election.reach, sockets=len(table.socket)
     )
-    if body is not None:
-        context = with_two_legs(context, table.failsafe)
     network = network_of(structure_from(table.board), table.network.resolved(context.joints))
-    context = context._replace(
-        adjacency=with_links(context.adjacency, network.spare_links),
-        ready_ms=table.network.ready_ms,
-        has_bus=resolve_bus(table.bus) is not None,
-    )
-    link_faults, events, link_schedule, late_plugs, leader_events = resolve_events(
-        table.link, table.event, context
-    )
     realtime, periods = _realtime(table)
     boards = [
         _board(board, table, period, sources, None if parent == i - 1 else parent)
@@ -309,6 +300,18 @@ def _resolve(
     boards, sources = with_compiled_controllers(boards, table.board, sources)
     if table.run.engine == "mujoco" and boards[0].foot is None:
         boards[0] = replace(boards[0], foot=plausible_sole(boards[:built_in]))
+    bus = resolve_bus(table.bus)
+    if body is not None:
+        may_link = boards[0].step is None or joins_ankles(bus)
+        context = with_two_legs(context, table.failsafe, may_link=may_link)
+    context = context._replace(
+        adjacency=with_links(context.adjacency, network.spare_links),
+        ready_ms=table.network.ready_ms,
+        has_bus=bus is not None,
+    )
+    link_faults, events, link_schedule, late_plugs, leader_events = resolve_events(
+        table.link, table.event, context
+    )
     return Scenario(
         name=name,
         description=table.description,
@@ -321,7 +324,7 @@ def _resolve(
         boards=tuple(boards),
         link_names=tuple(board.link.name for board in table.board),
         realtime=realtime,
-        bus=resolve_bus(table.bus),
+        bus=bus,
         failsafe=table.failsafe.resolved(),
         body=body,
         leg_rules=FIRST_LEG_RULES if body is None else table.body.rules,

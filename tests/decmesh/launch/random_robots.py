@@ -236,6 +236,8 @@ def _bus(rng: Random) -> Table:
     )
     if kind.startswith("can") and rng.random() < 0.4:
         bus["arbitration"] = "slots"
+    if kind != "uart":  # This draw leaves the rest of each seed's robot unchanged.
+        bus["per"] = Random(str(bus)).choice(("robot", "limb", "cable"))
     return bus
 
 

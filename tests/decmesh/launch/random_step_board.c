@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+enum { LEG_BOARDS = 3 };
+
 static uint32_t state = 2166136261u;
 
 static void mix(const void *data, size_t size) {
@@ -50,7 +52,9 @@ void decmesh_step(const decmesh_config *config, const decmesh_inputs *in, decmes
   out->torque_nm = below(200) ? out->torque_nm : -NAN;
   out->enabled = below(3);
   out->urgency = below(20) ? below(100) : -NAN;
-  out->leader = (int32_t)below(config->boards + 1) - 1;
+  out->leader = (int32_t)below((config->leg.side ? LEG_BOARDS : config->boards) + 1) - 1;
+  if (config->leg.side == DECMESH_RIGHT && out->leader != DECMESH_NO_BOARD)
+    out->leader += LEG_BOARDS;
   out->controlled_rad = below(4) ? in->readings.joint_rad : NAN;
   uint8_t data[DECMESH_DATA_MAX];
   uint32_t count = below(decmesh_param(config, "frames", 0) + 1);

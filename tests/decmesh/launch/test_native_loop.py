@@ -325,6 +325,11 @@ for seed in range(2000, 2012):
 for seed in range(2000, 2003):
     if not random_scenario(seed, spare_links=True).run.free_foot:
         assert compare(seed, spare_links=True)["native ticks"]
+from random import Random
+from tests.decmesh.launch import test_native_lines as lines
+for seed in (0, 1, 3, 6):
+    if not (scenario := lines.wired_scenario(seed)).run.free_foot:
+        assert lines.compare(scenario, Random(seed))["native ticks"]
 """
 
 

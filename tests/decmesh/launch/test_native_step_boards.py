@@ -19,11 +19,12 @@ from decmesh.recording.trajectory import simulated, trajectory
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.reading import WrittenScenario
 from module_agent.assembly import build_board
+from module_agent.step.board import StepBoard
 from module_agent.step.templates import write_template
 from plant_server.body.native import NativeBody
 from plant_server.bus.robot_bus import BusTick
 from protocol.robot.scenario import Scenario, ScenarioError
-from protocol.wire.frames import ProtocolError
+from protocol.wire.frames import ProtocolError, Reason
 from tests.bench.callbacks import VARIANTS
 from tests.bench.step_boards import minimal_robot
 from tests.decmesh.launch.random_robots import ATTEMPTS, random_tables
@@ -87,15 +88,24 @@ def new_lines(twin: Twin[Any], *, final: bool = False) -> list[Any]:
     return [line for board in twin.boards if board for line in board.log_reports(final=final)]
 
 
+def step_boards(twin: Twin[Any]) -> list[StepBoard]:
+    return [board for board in twin.boards if isinstance(board, StepBoard)]
+
+
 def state(twin: Twin[Any]) -> bytes:
     plant = twin.lockstep.plant
-    bus = plant.bus and (plant.bus.tallies, plant.bus.senders, plant.bus.busy_ns, plant.bus.ticks)
+    bus = plant.bus and (
+        plant.bus.tallies,
+        plant.bus.senders,
+        plant.bus.line_busy_ns,
+        plant.bus.ticks,
+    )
     boards = [
         (board.state, board.fault and board.fault.summary, sorted(receiver.rejected.items()))
-        for board in twin.boards
-        if board
+        for board in step_boards(twin)
         for receiver in board.receivers
     ]
+    boards += [sorted(board.rejection_counts().items()) for board in step_boards(twin)]
     return bits((plant.export_state(), plant.latest, plant.events, plant.outcome(0.0), bus, boards))
 
 
@@ -111,8 +121,9 @@ def compare_block(block: Block, reference: Twin[Any], seen: Counter[str]) -> Non
     assert [*map(without_content, block.bus.ticks() if block.bus else ())] == bus_ticks
     if block.answers:
         assert bits(block.records) == bits(records)
-    for board in filter(None, reference.boards):
+    for board in step_boards(reference):
         seen[board.state.name] += 1
+        seen["excess"] += board.rejection_counts()[Reason.SIZE]
         seen.update(reason for receiver in board.receivers for reason in receiver.rejected)
 
 
@@ -212,7 +223,7 @@ def test_a_library_that_always_prints_keeps_its_log(monkeypatch: pytest.MonkeyPa
     ("overrides", "backend", "reason"),
     [
         ([], "C", "all features are supported"),
-        (["bus.broadcast=true"], "Python", "bus.broadcast is set"),
+        (["bus.broadcast=true", "bus.per=limb"], "C", "all features are supported"),
         (["board.knee.serial.port=absent"], "Python", "real chips at knee"),
     ],
 )

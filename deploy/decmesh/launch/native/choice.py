@@ -32,11 +32,6 @@ def loop_obstacle(scenario: Scenario) -> str | None:
 def _feature_obstacle(scenario: Scenario) -> str | None:
     if scenario.realtime is not None:
         return "realtime mode needs processes"
-    if scenario.bus is not None and scenario.bus.broadcast:
-        return "bus.broadcast is set"
-    bus = scenario.bus
-    if scenario.has_step_boards and (scenario.spare_links or (bus is not None and not bus.shared)):
-        return "step boards are on several lines"
     if emulated := [board.joint for board in scenario.boards if board.mcu is not None]:
         return f"emulated boards at {', '.join(emulated)}"
     if scenario.rig.serial:

@@ -120,7 +120,7 @@ class NativeLoop:
         if not ticks_max or not all(map(self._can_step, holders)):
             return None
         block = Block(plant.tick, plant.size, None if plant.bus is None else plant.bus.layout)
-        plant.start_tick()
+        plant.prepare_tick()
         exported = steps.export()
         if self._run_step_stretch(block, exported, ticks_max, detail, is_open=False):
             self._run_step_stretch(block, exported, 1, detail, is_open=True)

@@ -13,10 +13,11 @@ from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from decmesh.launch.native import step_bus, step_links
+from decmesh.launch.native.step_broadcast import BroadcastTables, export_broadcast, import_broadcast
 from decmesh.launch.native.step_links import FLIGHT_ROW
 from decmesh.launch.native.user_frames import sent_frames
 from module_agent.firmware.firmware import Firmware
-from module_agent.step.board import StepBoard, possible_leaders
+from module_agent.step.board import StepBoard, pads_frames, possible_leaders
 from module_agent.step.host_library import HostLibrary
 from module_agent.step.layout import CONFIG_BYTES
 from module_agent.step.receiver import ReceiverState, UserFrameReceiver
@@ -28,7 +29,7 @@ from protocol.robot.events import PERFECT
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import COUNTERS, State
 from protocol.robot.structure import NEIGHBOURS_MAX
-from protocol.wire.frames import KINDS, NO_ESTIMATE
+from protocol.wire.frames import KINDS, NO_ESTIMATE, Reason
 from protocol.wire.user_frames import USER_DATA_BYTES_MAX, UserFrames, frame_limits
 
 WORTHWHILE_TICKS = 4
@@ -47,6 +48,8 @@ class StepRules(NamedTuple):
     has_bus: bool
     no_estimate: float
     neighbour_timeout_ticks: int
+    by_identifier: bool
+    broadcasts: bool
 
 
 class BoardRow(NamedTuple):
@@ -65,6 +68,8 @@ class BoardRow(NamedTuple):
     elects: bool = False
     first_leader: int = 0
     last_leader: int = 0
+    excess: int = 0
+    """Broadcast frames that have not fitted its inbox since the export."""
 
 
 class StepTables(NamedTuple):
@@ -72,7 +77,8 @@ class StepTables(NamedTuple):
 
     flights: bytearray
     queued: bytearray
-    deliveries: bytearray
+    arrivals: bytearray
+    passages: bytearray
     sent: bytearray
     replies: list[tuple[int, bytes]]
     """The boards that got the request of an undone tick, and the start of their replies."""
@@ -83,6 +89,8 @@ class StepTables(NamedTuple):
     counters: "array[int]"
     links: bytearray
     parameters: "array[float]"
+    present_bits: "array[int]"
+    cables: bytearray
 
 
 class StepTransfer:
@@ -96,7 +104,9 @@ class StepTransfer:
         self._limits = frame_limits(scenario.bus, scenario.run.tick_s)
         self._ready_ns = 0 if self._bus is None else self._bus.rules.ready_ns
         sizes = range(USER_DATA_BYTES_MAX + 1)
-        self._padded_sizes = array("q", sizes if self._bus is None else map(padded_length, sizes))
+        self._padded_sizes = array(
+            "q", map(padded_length, sizes) if pads_frames(scenario.bus) else sizes
+        )
         self._pause_ticks, self._resume_tick = 0, plant.tick
         self._timeout_ticks = scenario.neighbour_timeout_ticks
 
@@ -115,28 +125,19 @@ class StepTransfer:
         for _, receiver in self._receivers():
             if not receiver.is_in_step(tick, incarnations[receiver.link.sender]):
                 return 0
+        if self._plant.broadcast and not self._plant.broadcast.knows_boards(incarnations):
+            return 0
         if self._bus is not None and tick <= 0:
             return -tick
-        if self._bus is not None and not self._bus.knows_boards(incarnations):
-            return 0
-        return self._plant.config.run.ticks - tick
+        is_ready = self._bus is None or self._bus.knows_boards(incarnations)
+        return self._plant.config.run.ticks - tick if is_ready else 0
 
     def export(self) -> tuple[Any, ...]:
         """Return the `StepTables`, followed by the `UserBusTables` if there is a bus.
 
         Until `store`, the boards reject every tick, because their libraries may be ahead.
         """
-        plant, bus, limits = self._plant, self._bus, self._limits
-        rules = StepRules(
-            run_id=plant.run_id,
-            message_kind=KINDS[UserFrames],
-            identifier_max=limits.identifier_max,
-            bytes_max=limits.bytes_max,
-            ready_ns=self._ready_ns,
-            has_bus=bus is not None,
-            no_estimate=NO_ESTIMATE,
-            neighbour_timeout_ticks=self._timeout_ticks,
-        )
+        plant, bus = self._plant, self._bus
         places = plant.size * NEIGHBOURS_MAX
         links, parameters, flights = [ReceiverState()] * places, [PERFECT] * places, bytearray()
         for link, receiver in self._receivers():
@@ -144,22 +145,28 @@ class StepTransfer:
             flights += b"".join(step_links.flight_rows(receiver, link))
         self._expect_tick(plant.config.run.ticks + 1)
         counters = range(len(COUNTERS))
-        queued, deliveries, *bus_tables = (
+        queued, arrivals, *bus_tables = (
             (bytearray(), bytearray()) if bus is None else step_bus.export_user_bus(bus)
         )
+        broadcast = BroadcastTables(bytearray(), bytearray())
+        if bus is not None and plant.broadcast is not None:
+            broadcast = export_broadcast(plant.broadcast, bus.layout)
         tables = StepTables(
             flights,
             queued,
-            deliveries,
+            arrivals,
+            broadcast.passages,
             sent_frames(plant.latest),
             [],
-            pack(StepRules, [rules]),
+            pack(StepRules, [self._rules()]),
             self._padded_sizes,
             pack(BoardRow, map(_board_row, self._boards)),
             bytearray().join(map(_packed_config, self._boards)),
             array("q", [one._count(i) if one else 0 for one in self._boards for i in counters]),
             pack(ReceiverState, links),
             array("d", [value for faults in parameters for value in faults]),
+            array("q", [bit for board in self._boards for bit in _present_bits(board)]),
+            broadcast.cables,
         )
         return (*tables, *bus_tables)
 
@@ -172,10 +179,35 @@ class StepTransfer:
         self._pause(ticks, is_undone=bool(tables.replies))
         if ticks:
             self._store_boards(tables, ticks)
-        if ticks and self._bus is not None and self._plant.tick > 0:
-            fixed = step_bus.UserBusTables(*exported[count:])
-            step_bus.import_user_bus(self._bus, fixed, tables.queued, tables.deliveries, ticks)
+        if ticks and self._bus is not None:
+            self._store_bus(self._bus, tables, step_bus.UserBusTables(*exported[count:]), ticks)
         self._expect_tick(self._plant.tick)
+
+    def _rules(self) -> StepRules:
+        return StepRules(
+            run_id=self._plant.run_id,
+            message_kind=KINDS[UserFrames],
+            identifier_max=self._limits.identifier_max,
+            bytes_max=self._limits.bytes_max,
+            ready_ns=self._ready_ns,
+            has_bus=self._bus is not None,
+            no_estimate=NO_ESTIMATE,
+            neighbour_timeout_ticks=self._timeout_ticks,
+            by_identifier=self._bus is not None and self._bus.layout.settings.is_can,
+            broadcasts=self._plant.broadcast is not None,
+        )
+
+    def _store_bus(
+        self, bus: UserBus, tables: StepTables, fixed: step_bus.UserBusTables, ticks: int
+    ) -> None:
+        plant = self._plant
+        if plant.tick > 0:
+            done = range(plant.tick - ticks, plant.tick)
+            step_bus.import_user_bus(bus, fixed, tables.queued, tables.arrivals, done)
+        if plant.broadcast is not None:
+            broadcast = BroadcastTables(tables.passages, tables.cables)
+            import_broadcast(plant.broadcast, bus.layout, broadcast, self._ready_ns)
+            plant.close_broadcast(plant.tick - 1)
 
     def _expect_tick(self, tick: int) -> None:
         for board in filter(None, self._boards):
@@ -185,6 +217,8 @@ class StepTransfer:
         for board, row in zip(self._boards, unpack(BoardRow, tables.boards), strict=True):
             if board is not None:
                 board.state, board._elects = State(row.state), bool(row.elects)
+                if row.excess:
+                    board.count_rejected(Reason.SIZE, frames=row.excess)
                 _library(board).log.skip(ticks)
         self._store_links(tables)
 
@@ -234,6 +268,11 @@ def _library(board: StepBoard | None) -> HostLibrary:
 
 def _packed_config(board: StepBoard | None) -> bytes:
     return bytes(CONFIG_BYTES) if board is None else _library(board).packed(board._commanded)
+
+
+def _present_bits(board: StepBoard | None) -> list[int]:
+    bits = [] if board is None else board.present_bits
+    return bits + [0] * (NEIGHBOURS_MAX - len(bits))
 
 
 def _board_row(board: StepBoard | None) -> BoardRow:

@@ -1,5 +1,6 @@
 /* Step boards with host libraries: `step_boards.c` mirrors module_agent/step/board.py,
- * `step_links.c` receiver.py, and `step_bus.c` plant_server/bus/user_bus.py.
+ * `step_links.c` receiver.py, `step_bus.c` plant_server/bus/user_bus.py, and
+ * `step_broadcast.c` broadcast.py.
  *
  * The libraries stay in their own processes. If a reply is not an ordinary one, the tick is undone,
  * and Python runs it with the replies that have been read. */
@@ -11,6 +12,9 @@
 
 #define ON_BUS INT64_MIN /* This and the next are special values of `due_tick`. */
 #define CONSUMED (ON_BUS + 1)
+#define ALL_LINES (-1) /* of an arrival that has not needed the bus */
+
+enum { LATE_TICKS_MAX = 63 };
 
 typedef struct { /* `FRAME_ROW`; unused data bytes are 0 */
   int64_t tick, sender, place;
@@ -20,13 +24,13 @@ typedef struct { /* `FRAME_ROW`; unused data bytes are 0 */
 typedef struct { /* `StepRules` */
   int64_t run_id, message_kind, identifier_max, bytes_max, ready_ns, has_bus;
   double no_estimate;
-  int64_t neighbour_timeout_ticks;
+  int64_t neighbour_timeout_ticks, by_identifier, broadcasts;
 } step_rules_t;
 
 typedef struct { /* `BoardRow` */
   int64_t incarnation, requests, replies, first_tick, synced_tick, period_ticks, rounds;
   double reference_rad;
-  int64_t state, elects, first_leader, last_leader;
+  int64_t state, elects, first_leader, last_leader, excess;
 } step_board_t;
 
 typedef struct { /* `ReceiverState` */
@@ -39,13 +43,46 @@ typedef struct { /* `FLIGHT_ROW`: a frame, or one copy of it, that a receiver ho
 } flight_t;
 
 typedef struct { /* `QUEUED_ROW` */
-  int64_t routes, batch_dropped, is_ending;
+  int64_t line, routes, batch_dropped, is_ending;
   user_frame_t user;
 } queued_t;
 
-typedef struct { /* `DeliveryRow` */
-  int64_t receiver, link, age, place;
-} delivery_t;
+typedef struct { /* `Arrival` */
+  int64_t arrived_ns, sender, tick, place, line, routes;
+} bus_arrival_t;
+
+typedef struct { /* `PortRow` */
+  int64_t line, board, routes;
+} port_row_t;
+
+typedef struct { /* `_Port` */
+  port_row_t row;
+  size_t queued_count, upcoming_count; /* The upcoming frames follow the queued ones. */
+  queued_t queue[2 * DECMESH_SENT_MAX];
+  int64_t reached; /* Bit i: a frame has reached neighbour i in this tick. */
+} port_t;
+
+typedef struct { /* `UserArbiter` */
+  arbiter_t *arbiter;
+  port_t *ports, *ports_end;
+  queued_t ending; /* on the line if `is_ending` */
+} user_line_t;
+
+typedef struct { /* `PASSAGE_ROW` */
+  int64_t receiver, line, due_tick, copies, late_ticks[2];
+  user_frame_t user;
+} passage_t;
+
+typedef struct {
+  size_t count, capacity;
+  size_t count_before; /* at the start of the tick */
+  passage_t *rows;
+} passages_t;
+
+typedef struct { /* `CABLE_ROW` */
+  int64_t line, in_burst;
+  double parameters[PARAMETERS];
+} bus_cable_t;
 
 typedef struct { /* `TALLY_ROW` */
   int64_t number, sent, delivered, late, dropped, delay_ns, delay_ns_max, gap_ticks, gap_ticks_max;
@@ -80,9 +117,9 @@ typedef struct { /* the working memory of one board */
   torque_frame_t torque; /* of the last tick, as are the frames */
   size_t sent_count;
   user_frame_t sent[DECMESH_SENT_MAX];
-  size_t queued_count, upcoming_count; /* The upcoming frames follow the queued ones. */
-  queued_t queue[2 * DECMESH_SENT_MAX];
-  unsigned arrivals; /* Bit i: a frame has reached neighbour i in this tick. */
+  passages_t held;                      /* its broadcast frames that have not left the bus */
+  int64_t was_in_burst[NEIGHBOURS_MAX]; /* its outgoing cables, at the start of the tick */
+  int64_t excess;                       /* broadcast frames that did not fit its inbox in it */
 } station_t;
 
 struct steps {
@@ -93,11 +130,16 @@ struct steps {
   const int64_t (*counters)[COUNTERS];
   step_link_t (*links)[NEIGHBOURS_MAX];
   const double (*parameters)[NEIGHBOURS_MAX][PARAMETERS];
+  const int64_t (*present_bits)[NEIGHBOURS_MAX];
   tally_t *senders, (*routes)[NEIGHBOURS_MAX];
   station_t *stations;
-  queued_t ending; /* on the line if `is_ending` */
-  size_t delivery_count, delivery_capacity;
-  delivery_t *deliveries; /* for the next tick */
+  user_line_t *lines;
+  size_t port_count;
+  port_t *ports; /* by line */
+  size_t arrival_count, arrival_capacity;
+  bus_arrival_t *arrivals;               /* for the next tick, in the order of their arrival */
+  bus_cable_t (*cables)[NEIGHBOURS_MAX]; /* by sender; only with broadcast */
+  passages_t late;                       /* the broadcast frames that cables have delayed */
   char *sensors_before;
   double deadline_s;
   bool is_undone; /* Python must run the next tick. */
@@ -114,11 +156,31 @@ bool step_user_boards(loop_t *loop);
 void log_user_torque(loop_t *loop, int board, log_t *log);
 /* Queue the frames of the tick, and advance the bus to its end. */
 void step_user_bus(loop_t *loop);
+/* Insert an arrival after all that are not later. */
+void add_arrival(steps_t *steps, bus_arrival_t arrival);
+/* The board must be connected to the line. */
+port_t *port_of(const steps_t *steps, int64_t line, int64_t board);
+/* Return whether a frame waits for a line or is being transmitted on it. */
+bool is_on_line(const steps_t *steps, int64_t line, const user_frame_t *user);
 
 /* Fill the frames and `present` of each board's request. Returns false if memory has run out. */
 bool receive_user_frames(loop_t *loop);
 void undo_reception(loop_t *loop);
 bool reserve_flights(receiver_t *receiver, size_t count);
+/* Append a frame to a board's request. Returns false if that is full. */
+bool add_to_inbox(steps_t *steps, int64_t board, const decmesh_frame *frame);
+/* Draw a broadcast cable's burst state, and the faults of a frame, for the previous tick. */
+void switch_cable_burst(loop_t *loop, int64_t sender, int link);
+flight_t draw_on_cable(loop_t *loop, int64_t sender, int link, int64_t number);
+
+/* `Broadcast.open`: draw the reach of the newest frames and pass on the delayed ones, and then each
+ * frame that has left the bus. These three return false if memory has run out. */
+bool open_broadcast(loop_t *loop);
+bool broadcast_arrival(loop_t *loop, const bus_arrival_t *arrival);
+bool add_passage(passages_t *list, const passage_t *passage);
+/* One of these follows every `open_broadcast`. */
+void commit_broadcast(loop_t *loop);
+void undo_broadcast(loop_t *loop);
 
 /* Send every request and read every reply; return whether all are complete, without text. */
 bool exchange_with_libraries(loop_t *loop);

@@ -77,6 +77,7 @@ static void add_vote(step_board_t *board, const decmesh_outputs *outputs, torque
 
 static int64_t counted(const loop_t *loop, int board, int64_t counter) {
   int64_t count = loop->steps->counters[board][counter];
+  count += counter == COUNTER_REFUSED_SIZE ? loop->steps->boards[board].excess : 0;
   for (int link = 0; link < link_count(loop, board); link++) {
     const step_link_t *state = &loop->steps->stations[board].receivers[link].state;
     count += counter == COUNTER_REFUSED_CORRUPT ? state->corrupt : 0;
@@ -145,6 +146,8 @@ bool step_user_boards(loop_t *loop) {
     undo_reception(loop);
     return false;
   }
+  if (steps->rules->broadcasts)
+    commit_broadcast(loop);
   for (int i = 0; i < loop->size; i++) {
     if (!is_present(loop, i)) {
       step_place(loop, i); /* A holder runs last, because its tick cannot be undone. */

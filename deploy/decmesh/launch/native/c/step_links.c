@@ -2,7 +2,7 @@
 
 #include "module_agent/c/chance.h"
 
-enum { PURPOSES_PER_FRAME = 16, LATE_TICKS_MAX = 63 };
+enum { PURPOSES_PER_FRAME = 16 };
 
 typedef struct { /* one link of a board in one tick */
   loop_t *loop;
@@ -59,6 +59,42 @@ static void draw_faults(const reception_t *at, flight_t *flight) {
     flight->late_ticks[flight->copies++] = late_ticks(at, place, FOR_DUPLICATE_JITTER);
 }
 
+static void switch_burst(const reception_t *at, int64_t *in_burst) {
+  if (at->tick > 0 && at->parameters[BURST_START] > 0.0)
+    *in_burst ^= occurs(at, *in_burst ? BURST_END : BURST_START, 0, FOR_BURST);
+}
+
+static reception_t cable_end(loop_t *loop, int64_t sender, int link, receiver_t *receiver) {
+  return (reception_t){loop,
+                       loop->cables[sender][link].neighbour,
+                       sender,
+                       loop->progress->tick,
+                       loop->steps->cables[sender][link].parameters,
+                       receiver};
+}
+
+void switch_cable_burst(loop_t *loop, int64_t sender, int link) {
+  reception_t at = cable_end(loop, sender, link, NULL);
+  switch_burst(&at, &loop->steps->cables[sender][link].in_burst);
+}
+
+flight_t draw_on_cable(loop_t *loop, int64_t sender, int link, int64_t number) {
+  receiver_t receiver = {.state.in_burst = loop->steps->cables[sender][link].in_burst};
+  reception_t at = cable_end(loop, sender, link, &receiver);
+  flight_t flight = {.user = {.tick = at.tick - 1, .place = number}};
+  draw_faults(&at, &flight);
+  return flight;
+}
+
+bool add_to_inbox(steps_t *steps, int64_t board, const decmesh_frame *frame) {
+  decmesh_inputs *inputs = &steps->stations[board].request.inputs;
+  if (inputs->frame_count == DECMESH_RECEIVED_MAX)
+    return false;
+  inputs->frames[inputs->frame_count] = *frame;
+  inputs->frames[inputs->frame_count++].size = (uint32_t)steps->padded_sizes[frame->size];
+  return true;
+}
+
 static void add_receipt(const reception_t *at, const flight_t *flight) {
   step_link_t *state = &at->receiver->state;
   int64_t sent_tick = flight->user.tick;
@@ -72,15 +108,11 @@ static void add_receipt(const reception_t *at, const flight_t *flight) {
 static void consume(const reception_t *at, const flight_t *flight) {
   steps_t *steps = at->loop->steps;
   receiver_t *receiver = at->receiver;
-  decmesh_inputs *inputs = &steps->stations[at->board].request.inputs;
   if (flight->frame_count > 0) {
-    if (inputs->frame_count == DECMESH_RECEIVED_MAX) {
+    if (!add_to_inbox(steps, at->board, &flight->user.frame)) {
       receiver->state.overflowed++;
       return;
     }
-    decmesh_frame *frame = &inputs->frames[inputs->frame_count++];
-    *frame = flight->user.frame;
-    frame->size = (uint32_t)steps->padded_sizes[frame->size];
     receiver->state.expiry_tick = at->tick + steps->rules->neighbour_timeout_ticks;
   }
   int64_t bit = INT64_C(1) << flight->user.place;
@@ -120,9 +152,8 @@ static void hold_newest(const reception_t *at, int link) {
   receiver_t *receiver = at->receiver;
   const station_t *sender = &at->loop->steps->stations[at->sender];
   int64_t place_there = at->loop->cables[at->board][link].place_there;
-  int64_t count = later((int64_t)sender->sent_count, 1), *in_burst = &receiver->state.in_burst;
-  if (at->tick > 0 && at->parameters[BURST_START] > 0.0)
-    *in_burst ^= occurs(at, *in_burst ? BURST_END : BURST_START, 0, FOR_BURST);
+  int64_t count = later((int64_t)sender->sent_count, 1);
+  switch_burst(at, &receiver->state.in_burst);
   for (int64_t place = 0; place < count; place++) {
     flight_t *flight = &receiver->flights[receiver->count++];
     *flight = (flight_t){.link = at->board * NEIGHBOURS_MAX + link,
@@ -181,11 +212,25 @@ static bool fork_receiver(receiver_t *receiver, receiver_t *before, int64_t tick
   return true;
 }
 
-static void deliver_without_bus(loop_t *loop, int board) {
-  for (int link = 0; link < link_count(loop, board); link++) {
-    reception_t at = reception(loop, board, link);
-    for (size_t place = 0; place < loop->steps->stations[at.sender].sent_count; place++)
-      deliver(&at, 0, (int64_t)place);
+/* List the arrivals if transmission takes no time: all new frames, as queued. */
+static void arrive_at_once(loop_t *loop) {
+  steps_t *steps = loop->steps;
+  steps->arrival_count = 0;
+  for (int board = 0; board < loop->size; board++) {
+    bus_arrival_t arrival = {.sender = board, .tick = loop->progress->tick - 1, .line = ALL_LINES};
+    arrival.routes = (1 << link_count(loop, board)) - 1;
+    for (; arrival.place < (int64_t)steps->stations[board].sent_count; arrival.place++)
+      add_arrival(steps, arrival);
+  }
+}
+
+static void deliver_to_neighbours(loop_t *loop, const bus_arrival_t *arrival) {
+  for (int link = 0; link < NEIGHBOURS_MAX; link++) {
+    if (!(arrival->routes >> link & 1))
+      continue;
+    cable_t cable = loop->cables[arrival->sender][link];
+    reception_t at = reception(loop, cable.neighbour, cable.place_there);
+    deliver(&at, at.tick - 1 - arrival->tick, arrival->place);
   }
 }
 
@@ -196,14 +241,14 @@ static uint32_t present_mask(loop_t *loop, int board) {
   for (int link = 0; link < link_count(loop, board); link++) {
     reception_t at = reception(loop, board, link);
     bool is_recent = at.tick < at.receiver->state.expiry_tick;
-    mask |= (uint32_t)(has_timeout ? is_recent : is_present(loop, at.sender)) << link;
+    bool is_there = has_timeout ? is_recent : is_present(loop, at.sender);
+    mask |= (uint32_t)is_there << loop->steps->present_bits[board][link];
   }
   return mask;
 }
 
 bool receive_user_frames(loop_t *loop) {
   steps_t *steps = loop->steps;
-  bool uses_bus = steps->rules->has_bus && loop->progress->tick > 0;
   for (int board = 0; board < loop->size; board++) {
     station_t *station = &steps->stations[board];
     station->request.inputs.frame_count = 0;
@@ -217,13 +262,15 @@ bool receive_user_frames(loop_t *loop) {
       continue;
     for (int link = 0; link < link_count(loop, board); link++)
       begin(loop, board, link);
-    if (!uses_bus)
-      deliver_without_bus(loop, board);
   }
-  for (size_t i = 0; uses_bus && i < steps->delivery_count; i++) {
-    delivery_t delivery = steps->deliveries[i];
-    reception_t at = reception(loop, delivery.receiver, delivery.link);
-    deliver(&at, delivery.age, delivery.place);
+  if (!steps->rules->has_bus || loop->progress->tick <= 0)
+    arrive_at_once(loop);
+  if (steps->rules->broadcasts && !open_broadcast(loop))
+    return false;
+  for (size_t i = 0; i < steps->arrival_count; i++) {
+    deliver_to_neighbours(loop, &steps->arrivals[i]);
+    if (steps->rules->broadcasts && !broadcast_arrival(loop, &steps->arrivals[i]))
+      return false;
   }
   for (int board = 0; board < loop->size; board++)
     steps->stations[board].request.inputs.readings.present = present_mask(loop, board);
@@ -231,6 +278,8 @@ bool receive_user_frames(loop_t *loop) {
 }
 
 void undo_reception(loop_t *loop) {
+  if (loop->steps->rules->broadcasts)
+    undo_broadcast(loop);
   for (int board = 0; board < loop->size; board++) {
     station_t *station = &loop->steps->stations[board];
     for (int link = 0; link < link_count(loop, board); link++) {

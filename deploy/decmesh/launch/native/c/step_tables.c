@@ -5,7 +5,26 @@
 #define BLOCK_S_MAX 0.1
 
 /* The places in `StepTables` of the tables whose size changes, and of the list of replies. */
-enum { FLIGHTS, QUEUED, DELIVERIES, SENT, REPLIES, FIXED_TABLES };
+enum { FLIGHTS, QUEUED, ARRIVALS, PASSAGES, SENT, REPLIES, FIXED_TABLES };
+
+/* Give each line its arbiter and its ports, which are consecutive. */
+static void connect_ports(loop_t *loop, const port_row_t *rows, size_t count) {
+  steps_t *steps = loop->steps;
+  steps->lines = PyMem_Calloc(loop->bus.line_count, sizeof(user_line_t));
+  steps->ports = PyMem_Calloc(count, sizeof(port_t));
+  if (steps->lines == NULL || steps->ports == NULL) {
+    PyErr_NoMemory();
+    return;
+  }
+  steps->port_count = count;
+  for (size_t i = 0; i < count; i++) {
+    user_line_t *line = &steps->lines[rows[i].line];
+    steps->ports[i].row = rows[i];
+    line->arbiter = &loop->bus.arbiters[rows[i].line];
+    line->ports = line->ports == NULL ? &steps->ports[i] : line->ports;
+    line->ports_end = &steps->ports[i + 1];
+  }
+}
 
 static void take_fixed(loop_t *loop, PyObject *tuple) {
   tables_t tables = {.tuple = tuple, .next = FIXED_TABLES};
@@ -17,15 +36,20 @@ static void take_fixed(loop_t *loop, PyObject *tuple) {
   TAKE(steps->counters, loop->size);
   TAKE(steps->links, loop->size);
   TAKE(steps->parameters, loop->size);
+  TAKE(steps->present_bits, loop->size);
+  TAKE(steps->cables, ANY_ROWS);
   if (PyErr_Occurred() || !steps->rules->has_bus)
     return;
   TAKE(steps->senders, loop->size);
   TAKE(steps->routes, loop->size);
   TAKE(loop->bus.rules, 1);
   TAKE(loop->bus.fragments, FRAME_BYTES_MAX + 1);
-  TAKE(loop->bus.arbiters, 1);
   TAKE(loop->bus.lines, ANY_ROWS);
   loop->bus.line_count = (size_t)tables.rows;
+  TAKE(loop->bus.arbiters, (Py_ssize_t)loop->bus.line_count);
+  const port_row_t *ports = TAKE(ports, ANY_ROWS);
+  if (!PyErr_Occurred())
+    connect_ports(loop, ports, (size_t)tables.rows);
 }
 
 static void take_frames(loop_t *loop, PyObject *tuple) {
@@ -40,13 +64,18 @@ static void take_frames(loop_t *loop, PyObject *tuple) {
   }
   const queued_t *queued = TAKE(queued, ANY_ROWS);
   for (int i = 0; queued != NULL && i < tables.rows; i++) {
-    station_t *station = &steps->stations[queued[i].user.sender];
-    *(queued[i].is_ending ? &steps->ending : &station->queue[station->queued_count++]) = queued[i];
+    port_t *port = port_of(steps, queued[i].line, queued[i].user.sender);
+    queued_t *ending = &steps->lines[queued[i].line].ending;
+    *(queued[i].is_ending ? ending : &port->queue[port->queued_count++]) = queued[i];
   }
-  const delivery_t *deliveries = TAKE(deliveries, ANY_ROWS);
-  for (int i = 0; deliveries != NULL && i < tables.rows && (size_t)i < steps->delivery_capacity;
-       i++)
-    steps->deliveries[steps->delivery_count++] = deliveries[i];
+  const bus_arrival_t *arrivals = TAKE(arrivals, ANY_ROWS);
+  for (int i = 0; arrivals != NULL && i < tables.rows; i++)
+    add_arrival(steps, arrivals[i]);
+  const passage_t *passage = TAKE(passage, ANY_ROWS);
+  for (int i = 0; i < tables.rows && !PyErr_Occurred(); i++, passage++) {
+    passages_t *held = &steps->stations[passage->user.sender].held;
+    add_passage(passage->due_tick == ON_BUS ? held : &steps->late, passage);
+  }
   const user_frame_t *sent = TAKE(sent, ANY_ROWS);
   for (int i = 0; sent != NULL && i < tables.rows; i++) {
     station_t *station = &steps->stations[sent[i].sender];
@@ -60,16 +89,19 @@ void take_steps(loop_t *loop, PyObject *tables) {
   for (size_t i = 0; i < SENSOR_TABLES; i++)
     sensor_bytes += loop->sensor_bytes[i];
   steps->deadline_s = monotonic_s() + BLOCK_S_MAX;
-  /* In one tick, each board's old and new queue can be sent, besides the frame on the line. */
-  steps->delivery_capacity = (2 * DECMESH_SENT_MAX * size + 1) * NEIGHBOURS_MAX;
-  steps->deliveries = PyMem_Malloc(steps->delivery_capacity * sizeof(delivery_t));
-  steps->stations = PyMem_Calloc(size, sizeof(station_t));
-  steps->sensors_before = PyMem_Malloc(sensor_bytes);
-  if (steps->deliveries == NULL || steps->stations == NULL || steps->sensors_before == NULL)
-    PyErr_NoMemory();
   take_fixed(loop, tables);
   if (PyErr_Occurred())
     return;
+  /* In one tick, each port's old and new queue can be sent, besides the frame on each line. Without
+   * the bus, each board's new frames arrive. */
+  steps->arrival_capacity = (2 * DECMESH_SENT_MAX + 1) * (steps->port_count + size);
+  steps->arrivals = PyMem_Malloc(steps->arrival_capacity * sizeof(bus_arrival_t));
+  steps->stations = PyMem_Calloc(size, sizeof(station_t));
+  steps->sensors_before = PyMem_Malloc(sensor_bytes);
+  if (steps->arrivals == NULL || steps->stations == NULL || steps->sensors_before == NULL) {
+    PyErr_NoMemory();
+    return;
+  }
   take_frames(loop, tables);
   for (size_t board = 0; board < size; board++) {
     steps->stations[board].request.config = steps->configs[board];
@@ -95,7 +127,7 @@ static void store_station(loop_t *loop, int board, PyObject *tables) {
         append(tables, FLIGHTS, &receiver->flights[i], sizeof(flight_t));
     }
   }
-  append(tables, QUEUED, station->queue, station->queued_count * sizeof(queued_t));
+  append(tables, PASSAGES, station->held.rows, station->held.count * sizeof(passage_t));
   append(tables, SENT, station->sent, station->sent_count * sizeof(user_frame_t));
   if (!loop->steps->is_undone || !station->is_requested || PyErr_Occurred())
     return;
@@ -114,8 +146,14 @@ void store_steps(loop_t *loop, PyObject *tables) {
   }
   for (int board = 0; board < loop->size; board++)
     store_station(loop, board, tables);
-  append(tables, QUEUED, &steps->ending, steps->ending.is_ending ? sizeof(queued_t) : 0);
-  append(tables, DELIVERIES, steps->deliveries, steps->delivery_count * sizeof(delivery_t));
+  for (size_t i = 0; i < steps->port_count; i++)
+    append(tables, QUEUED, steps->ports[i].queue, steps->ports[i].queued_count * sizeof(queued_t));
+  for (size_t i = 0; i < loop->bus.line_count; i++) {
+    const queued_t *ending = &steps->lines[i].ending;
+    append(tables, QUEUED, ending, ending->is_ending ? sizeof *ending : 0);
+  }
+  append(tables, ARRIVALS, steps->arrivals, steps->arrival_count * sizeof(bus_arrival_t));
+  append(tables, PASSAGES, steps->late.rows, steps->late.count * sizeof(passage_t));
 }
 
 void release_steps(loop_t *loop) {
@@ -125,8 +163,12 @@ void release_steps(loop_t *loop) {
       PyMem_Free(steps->stations[board].receivers[link].flights);
       PyMem_Free(steps->stations[board].before[link].flights);
     }
+    PyMem_Free(steps->stations[board].held.rows);
   }
   PyMem_Free(steps->stations);
-  PyMem_Free(steps->deliveries);
+  PyMem_Free(steps->lines);
+  PyMem_Free(steps->ports);
+  PyMem_Free(steps->arrivals);
+  PyMem_Free(steps->late.rows);
   PyMem_Free(steps->sensors_before);
 }
