@@ -145,9 +145,8 @@ def _firmware_for_robot(name: str, robot: str, legs: int | None, folder: Path) -
     tree.setdefault("bus", _network_bus(scenario) if is_network else dict(BUS))
     tree.pop("failsafe", None)  # It configures the built-in firmware.
     _resolved(written, _with_keys(tree, {"source": str(SUPPORT / TEMPLATES[name][0])}))
-    keys = INTERRUPTS_KEYS if name == "interrupts" else {"source": SOURCE}
-    if is_network:
-        keys = {"source": NETWORK_SOURCE}
+    source = NETWORK_SOURCE if is_network else SOURCE
+    keys = INTERRUPTS_KEYS if name == "interrupts" else {"source": source}
     return Template(name, scenario_text(_with_keys(tree, keys), None, folder))
 
 
