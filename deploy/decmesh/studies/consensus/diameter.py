@@ -6,10 +6,14 @@ the maximum, wherever it started, once the product of the rounds' matrices conta
 infinity. For a static network that product is a power of A, and the number of rounds is the
 diameter (Nejad, Attia, Raisch 2009 and 2010; Manathara, Dukkipati, Ghose 2011).
 
-A few shortest-path searches determine the diameter of a long, thin network. Otherwise the product
-is computed for 64 source boards at a time, one bit each, which is exact for any network. Above
-`SWEPT_BOARDS_MAX` boards that is too slow, so the longest distance that the searches found is used.
-It may be one or two rounds too small.
+A few shortest-path searches give a lower bound, and rule out most boards of a long, thin network
+as the slowest source. The others are examined in one of two ways, both exact:
+
+- If the bound is small, the product is computed for 64 source boards at a time, one bit each.
+- Otherwise each board gets its own search, because the time of the product grows with the rounds.
+
+A static network of more than `SWEPT_BOARDS_MAX` boards skips this step, so its diameter may be one
+or two rounds too small. With a schedule, the bound can be whole periods short, so it is never used.
 """
 
 from collections.abc import Callable
@@ -20,11 +24,16 @@ import numpy as np
 from scipy.sparse import csr_array
 from scipy.sparse.csgraph import breadth_first_order, connected_components, dijkstra
 
+from decmesh.studies.consensus.arrival_rounds import ArrivalRounds
 from decmesh.studies.consensus.graphs import ArcTable, Topology, arc_table
-from decmesh.tabular.columns import Integers
+from decmesh.tabular.columns import Floats, Integers
 
 SEARCHES_MAX = 20
 SWEPT_BOARDS_MAX = 10_000
+SWEPT_ROUNDS_MAX = 250
+"""The rounds at which the product takes about as long as a search from each of its sources."""
+SEARCHED_PLACES_MAX = 1 << 23
+"""Sources times boards in one batch of searches, which limits its memory to 64 MB."""
 WORD_BITS = 64
 CLOSED_FORMS: dict[str, Callable[[Topology], int]] = {
     "line": lambda line: -((1 - line.boards) // line.reach),
@@ -44,11 +53,11 @@ def rounds_needed(topology: Topology) -> int:
     if not topology.arcs and topology.name in CLOSED_FORMS:
         return CLOSED_FORMS[topology.name](topology)
     table = arc_table(topology)
-    longest, unresolved = 1, np.arange(table.boards)
-    if not table.is_scheduled:
-        longest, unresolved = _search_distances(table)
-    if table.boards > SWEPT_BOARDS_MAX:
+    longest, unresolved = _search_distances(table)
+    if _is_estimated(table):
         return longest
+    if longest > SWEPT_ROUNDS_MAX:
+        return max(longest, _search_all(table, unresolved))
     for start in range(0, len(unresolved), WORD_BITS):
         longest = _sweep(table, unresolved[start : start + WORD_BITS], longest)
     return longest
@@ -77,7 +86,7 @@ def rounds_to_observe(topology: Topology, loss: float) -> int:
     summed over all boards. With a schedule, a missed arc may not return until the next period.
     """
     hops, table = rounds_needed(topology), arc_table(topology)
-    if table.boards > SWEPT_BOARDS_MAX:
+    if _is_estimated(table):
         hops = int(1.5 * hops)  # The true diameter may exceed the estimate.
     rounds = hops
     while (
@@ -86,6 +95,10 @@ def rounds_to_observe(topology: Topology, loss: float) -> int:
     ):
         rounds += 1
     return rounds * len(table.present)
+
+
+def _is_estimated(table: ArcTable) -> bool:
+    return table.boards > SWEPT_BOARDS_MAX and not table.is_scheduled
 
 
 def _chernoff_bound(rounds: int, hops: int, p_delivery: float) -> float:
@@ -103,29 +116,50 @@ def _adjacency_matrix(table: ArcTable) -> "csr_array[np.float64]":
     """Return the adjacency matrix, which has an entry (i, j) if j receives from i."""
     ones = np.ones(len(table.senders))
     shape = (table.boards, table.boards)
-    return csr_array((ones, table.receivers, table.first), shape=shape)
+    matrix: csr_array[np.float64] = csr_array((ones, table.receivers, table.first), shape=shape)
+    assert matrix.has_canonical_format, "SciPy's search for components hangs on repeated arcs"
+    return matrix
+
+
+def _distances_from(table: ArcTable) -> Callable[[int], Floats]:
+    """Return a function that gives the rounds from one board to each board."""
+    if table.is_scheduled:
+        return ArrivalRounds(table).from_board
+    arcs = _adjacency_matrix(table)
+    return lambda board: dijkstra(arcs, indices=[board], unweighted=True)[0]
 
 
 def _search_distances(table: ArcTable) -> tuple[int, Integers]:
     """Return the largest distance from a few boards, and the boards that may have a larger one.
 
     By the triangle inequality, no board is farther from v than the distance from v to u plus the
-    largest distance from u.
+    largest distance from u. With a schedule, the former is rounded up to whole periods: the search
+    in the reversed network ends with a period, and the search from u begins with the next.
     """
-    arcs = _adjacency_matrix(table)
-    back = arcs.T.tocsr()
+    forward, backward = _distances_from(table), _distances_from(table.reversed())
+    period = len(table.present)
     longest, bounds, start = 1, np.full(table.boards, np.inf), 0
     for search in range(SEARCHES_MAX):
-        hops = dijkstra(arcs, indices=[start], unweighted=True)[0]
+        hops = forward(start)
         farthest = hops.max()
         assert np.isfinite(farthest), "the network is strongly connected"
         longest = max(longest, int(farthest))
-        to_start = dijkstra(back, indices=[start], unweighted=True)[0]
+        to_start = np.ceil(backward(start) / period) * period
         bounds = np.minimum(bounds, to_start + farthest)
         if bounds.max() <= longest:
             break
         start = int((bounds if search % 2 else hops).argmax())
     return longest, np.flatnonzero(bounds > longest)
+
+
+def _search_all(table: ArcTable, sources: Integers) -> int:
+    """Return the largest distance from any of the sources, or 0 if there are none."""
+    size = max(1, SEARCHED_PLACES_MAX // table.boards)
+    batches = [sources[start : start + size] for start in range(0, len(sources), size)]
+    if table.is_scheduled:
+        return max(map(ArrivalRounds(table).latest, batches), default=0)
+    arcs = _adjacency_matrix(table)
+    return max((int(dijkstra(arcs, indices=batch).max()) for batch in batches), default=0)
 
 
 def _sweep(table: ArcTable, sources: Integers, minimum: int) -> int:

@@ -78,7 +78,8 @@ class ArcTable:
         A place is an index into a flat array of boards: epoch * boards + board.
         """
         senders = places % self.boards
-        first, counts = self.first[senders], np.diff(self.first)[senders]
+        first = self.first[senders]
+        counts = self.first[senders + 1] - first
         before = np.cumsum(counts) - counts
         arcs = np.arange(counts.sum()) + np.repeat(first - before, counts)
         return arcs, np.repeat(places, counts)
@@ -92,6 +93,13 @@ class ArcTable:
         """Return the mask of arcs that exist in a round, counted from 1. The schedule repeats."""
         present: NDArray[np.bool_] = self.present[(number - 1) % len(self.present)]
         return present
+
+    def reversed(self) -> "ArcTable":
+        """Return the network in which both the arcs and the schedule run backwards."""
+        order = np.argsort(self.receivers, kind="stable")
+        senders, receivers = self.receivers[order], self.senders[order]
+        first = np.searchsorted(senders, np.arange(self.boards + 1))
+        return ArcTable(self.boards, senders, receivers, first, self.present[::-1, order])
 
     @property
     def is_scheduled(self) -> bool:
@@ -116,7 +124,8 @@ def arc_table(topology: Topology) -> ArcTable:
     present = np.ones((period, len(senders)), dtype=np.bool_)
     for place, arc in enumerate(arcs):
         if arc.rounds:
-            present[:, place] = np.isin(np.arange(1, period + 1), arc.rounds)
+            present[:, place] = False
+            present[[number - 1 for number in arc.rounds], place] = True
     first = np.searchsorted(senders, np.arange(boards + 1))
     return ArcTable(boards, senders, receivers, first, present)
 
