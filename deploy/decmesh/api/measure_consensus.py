@@ -16,8 +16,9 @@ from decmesh.progress import progress
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.studies.consensus import network, run
 from decmesh.studies.consensus.arc_file import GraphFileOptions
+from decmesh.studies.consensus.graph_choice import FAMILIES, split_graphs
 from decmesh.studies.consensus.journal import EPOCH_BATCHES
-from decmesh.studies.consensus.request import FAMILIES, ConsensusRequest, case_notes, cases_of
+from decmesh.studies.consensus.request import ConsensusRequest, case_notes, cases_of
 from decmesh.studies.consensus.variants import delay_notes
 from decmesh.tabular.csv_file import write_csv_records
 from protocol.process.stop_signals import StoppedError
@@ -133,7 +134,7 @@ def _duration(name: str, value_ms: Any) -> str:
 
 def _graphs(graph: Any) -> list[str]:
     """Split text at its commas, as the command does; the items of a list stay whole."""
-    items = map(str.strip, graph.split(",")) if isinstance(graph, str) else _items("graph", graph)
+    items = split_graphs(graph) if isinstance(graph, str) else _items("graph", graph)
     return list(map(_text, items))
 
 

@@ -166,13 +166,14 @@ def consensus(
     Example: decmesh measure consensus --boards 3,10,100 --loss 0,0.2
     """
     from decmesh.studies.consensus.arc_file import GraphFileOptions
+    from decmesh.studies.consensus.graph_choice import split_graphs
     from decmesh.studies.consensus.request import ConsensusRequest, cases_of
     from decmesh.studies.consensus.variants import delay_notes
 
     graph_files: list[GraphInterpretation] = []
     request = ConsensusRequest(
         parse_numbers(boards, int, "--boards", "3,5,10"),
-        list(map(str.strip, graph.split(","))),
+        split_graphs(graph),
         parse_numbers(loss, fraction, "--loss", "0,0.1 or 0,10%"),
         *(epochs, rounds, seed, protocol, bus, delay, frame, tick),
         *(channel == "superposition", range_, weakest, noise),

@@ -16,6 +16,7 @@ from decmesh.studies.consensus.diameter import find_unreachable
 from decmesh.studies.consensus.edge_list import ARCS_MAX, FORM, EdgeError, EdgeList, ListedEdge
 from decmesh.studies.consensus.graph_formats import parse_edges
 from decmesh.studies.consensus.graphs import Arc, Topology
+from decmesh.studies.consensus.skipped_rows import skipped_rows_note
 from decmesh.tabular.number_table import is_number
 from decmesh.tabular.table_rows import FILE_BYTES_MAX
 from protocol.process.text_file import read_text
@@ -52,13 +53,16 @@ INFERRED = GraphFileOptions()
 
 def read_arcs(path: Path, options: GraphFileOptions = INFERRED) -> Topology:
     """Read a strongly connected network. Raises OSError, or ValueError with a one-line message."""
+    skipped = []
     try:
         text = read_text(path, FILE_BYTES_MAX, legacy=True)
         listed = parse_edges(text, adjacency=".adjlist" in path.suffixes)
+        skipped = [skipped_rows_note(listed.skipped)] if listed.skipped else []
         topology, directed, notes = _interpret(listed, options)
     except ValueError as error:
         line = f":{error.line}" if isinstance(error, EdgeError) and error.line else ""
-        raise ValueError(f"{path}{line}: {error}") from None
+        raise ValueError("; ".join([f"{path}{line}: {error}", *skipped])) from None
+    notes += skipped
     for note in notes:
         options.report(f"{path}: {note}")
     arcs = topology.arcs
@@ -72,7 +76,7 @@ def read_arcs(path: Path, options: GraphFileOptions = INFERRED) -> Topology:
 def _interpret(listed: EdgeList, options: GraphFileOptions) -> tuple[Topology, bool, list[str]]:
     edges = [edge for edge in listed.edges if edge.sender != edge.receiver]
     if not edges:
-        raise EdgeError(f"no arcs; {FORM}")
+        raise EdgeError(f"no arcs; {'link at least two boards' if listed.nodes else FORM}")
     nodes = [*listed.nodes, *(name for edge in listed.edges for name in edge[1:3])]
     directed, direction = _direction(listed, edges, nodes, options)
     scheduled, third = _third_column(listed, options, directed=directed)
@@ -196,7 +200,16 @@ def _check_connected(topology: Topology, listed: EdgeList) -> None:
         names.append(f"{len(boards) - LISTED_BOARDS_MAX} more")
     label = topology.labels[source]
     arc = f"such as '{names[0]} {label}'" if listed.native else f"from {label} to {names[0]}"
+    both_ways = {Arc(*ends) for one in topology.arcs for ends in (one[:2], one[1::-1])}
+    if find_unreachable(topology._replace(arcs=tuple(both_ways))):
+        alternatives = ", or remove the boards that are not connected"
+    elif listed.nodes:
+        alternatives = ", or set --edges undirected"
+    else:
+        alternatives = (
+            ", name the columns source and target, or set --edges undirected, whichever applies"
+        )
     raise EdgeError(
-        f"not strongly connected: no path from {label} to {', '.join(names)}; add an arc {arc},"
-        " name the columns source and target, or set --edges undirected, whichever applies"
+        f"not strongly connected: no path from {label} to {', '.join(names)}; add an arc"
+        f" {arc}{alternatives}"
     )

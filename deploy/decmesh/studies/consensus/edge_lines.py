@@ -8,8 +8,8 @@ from decmesh.studies.consensus.edge_list import ARCS_MAX, EdgeError, EdgeList, L
 from decmesh.studies.consensus.graph_documents import without_tuple_spaces
 from decmesh.tabular.table_rows import SPACES, TableRow, TextLine, rows_of
 
-_SIGNS = r"<[-=]{1,3}>?|[-=]{1,3}>|---?|[→←↔\u2013\u2014]|(?<=\s)-(?=\s)"
-_ARROW = re.compile(f"({_SIGNS})")
+ARROW_SIGNS = r"<[-=]{1,3}>?|[-=]{1,3}>|---?|[→←↔\u2013\u2014]|(?<=\s)-(?=\s)"
+_ARROW = re.compile(f"({ARROW_SIGNS})")
 _NUMBERS = re.compile(r"[-+.]?\d[-+.,\deE]*")
 _SYMBOLS = re.compile(r"[!-/:-@\[-`{-~\u2010-\u2015\u2190-\u22ff\u2500-\u257f\u27f0-\u27ff]+")
 _STRAY = re.compile(r"[,;|\t{}()\[\]]|^[:<>=]|[:<>=]$")

@@ -2,6 +2,8 @@
 
 from typing import NamedTuple
 
+from decmesh.tabular.table_rows import TextLine
+
 ARCS_MAX = 100_000
 FORM = "expected RECEIVER SENDER [ROUNDS] on each line, e.g. 'knee hip 1,3-5'"
 ROUNDS = "rounds"
@@ -34,6 +36,31 @@ class EdgeList(NamedTuple):
     native: bool = False
     """Whether it has the form RECEIVER SENDER [ROUNDS]."""
     notes: tuple[str, ...] = ()
+    skipped: tuple[TextLine, ...] = ()
+    """Comments and titles that could be links."""
+
+
+class DeclaredLink(NamedTuple):
+    """A link of a format in which each link has its own direction."""
+
+    source: str
+    target: str
+    directed: bool
+    data: dict[str, str]
+
+    @property
+    def ends(self) -> tuple[str, str]:
+        """The source and the target."""
+        return self.source, self.target
+
+
+class DeclaredGraph(NamedTuple):
+    """The content of such a file."""
+
+    labels: dict[str, str]
+    """The label of each node, by the identifier that links use. Labels may repeat."""
+    links: list[DeclaredLink]
+    notes: list[str]
 
 
 class EdgeError(ValueError):

@@ -1,23 +1,32 @@
-"""Recognise the graph formats other than edge lists, and read them with networkx."""
+"""Recognise the graph formats other than edge lists, and read them into networkx graphs."""
 
 import json
 import re
 import warnings
 from collections import Counter
 from collections.abc import Callable
-from io import StringIO
 from typing import Any
 
-from decmesh.studies.consensus.edge_list import ARCS_MAX, ROUNDS, EdgeError, EdgeList, ListedEdge
+from decmesh.studies.consensus.edge_list import (
+    ARCS_MAX,
+    ROUNDS,
+    DeclaredGraph,
+    EdgeError,
+    EdgeList,
+    ListedEdge,
+)
+from decmesh.studies.consensus.gexf_file import read_gexf
+from decmesh.studies.consensus.pajek_file import VERTEX_DATA, read_pajek
+from decmesh.tabular.table_rows import TextLine
 
 _COMMENTS = r"(?:\s*+(?:#|%|//).*+)*+\s*+"
 _ADJACENCY = "adjacency list"
 _FORMATS = {
-    "GEXF": r"(?s)\s*+(?=<).{0,1000}<gexf",
+    "GEXF": r"(?s)\s*+(?=<).{0,20000}?<gexf",
     "GraphML": r"\s*+<(\?xml|!--|!DOCTYPE|graphml)",
     "GML": _COMMENTS + r"(?:(?:Creator|Version)\b.*+\s*+)*+graph\s*+\[",
     "JSON": _COMMENTS + r'(```\w*+\s*+)?(\{\s*+["}]|\[\s*+[\[{\]])',
-    "Pajek": _COMMENTS + r"(?i:\*(network|vertices))\b",
+    "Pajek": _COMMENTS + rf"(?i:\*(network|vertices|{'|'.join(VERTEX_DATA)}))\b",
     _ADJACENCY: r"\s*+#.*+\s*+# GMT ",
 }
 _UNSUPPORTED = {
@@ -27,6 +36,8 @@ _UNSUPPORTED = {
     "sparse6": ">>sparse6<<",
     "LaTeX": r"\s*+\\(documentclass|begin)",
 }
+_NOTES = object()
+"""The key of a reader's notes among the attributes of a graph. No file can contain it."""
 _TOKENS_MAX = 10 * ARCS_MAX
 _TUPLE = re.compile(r"\([^()\n]{0,100}\)")
 
@@ -50,10 +61,11 @@ def parse_document(text: str, *, adjacency: bool) -> EdgeList | None:
     tokens = text.count("<") if form in ("GraphML", "GEXF") else len(text.split(None, _TOKENS_MAX))
     if tokens > _TOKENS_MAX or max(map(text.count, ("<edge ", "edge [", '"source":'))) > ARCS_MAX:
         raise EdgeError(f"the graph exceeds the limit of {ARCS_MAX:,} arcs")
-    graph = _read(form, text.lstrip())
+    graph = _read(form, text if form == "Pajek" else text.lstrip())
     if len(set(map(str, graph))) < len(graph):
         raise EdgeError('a node is named both as a number and as text, like 1 and "1"; use one')
-    listed = list(graph.edges(data=True))
+    defaults = graph.graph.get("edge_default", {}) if form == "GraphML" else {}
+    listed = [(start, end, defaults | data) for start, end, data in graph.edges(data=True)]
     return EdgeList(
         [ListedEdge(None, str(end), str(start), _rounds(data)) for start, end, data in listed],
         "the first column" if form == _ADJACENCY else "the source",
@@ -61,6 +73,8 @@ def parse_document(text: str, *, adjacency: bool) -> EdgeList | None:
         named_rounds=True,
         ignored=tuple(sorted({str(key) for *_, data in listed for key in data} - {ROUNDS, "id"})),
         nodes=tuple(map(str, graph)),
+        notes=tuple(graph.graph.get(_NOTES, ())),
+        skipped=_adjacency_comments(text) if form == _ADJACENCY else (),
     )
 
 
@@ -73,16 +87,18 @@ def _read(form: str, text: str) -> Any:
     import networkx as nx  # noqa: PLC0415 - slow to import, and only needed here
 
     readers: dict[str, Callable[[], Any]] = {
-        "GEXF": lambda: nx.read_gexf(StringIO(text)),
+        "GEXF": lambda: _from_declared(nx, read_gexf(text)),
         "GraphML": lambda: nx.parse_graphml(text),
         "GML": lambda: _read_gml(nx, text),
         "JSON": lambda: _read_json(nx, json.loads(text)),
-        "Pajek": lambda: _read_pajek(nx, text),
+        "Pajek": lambda: _from_declared(nx, read_pajek(text)),
         _ADJACENCY: lambda: _read_adjacency(nx, text),
     }
     try:
         with warnings.catch_warnings(action="ignore"):
             return readers[form]()
+    except EdgeError:
+        raise
     except KeyError as error:
         raise EdgeError(f"invalid {form}: {error!s:.80} is missing or unknown") from error
     except (nx.NetworkXException, SyntaxError, ValueError, LookupError, TypeError) as error:
@@ -92,18 +108,34 @@ def _read(form: str, text: str) -> Any:
 
 
 def _read_gml(nx: Any, text: str) -> Any:
-    """Name the nodes by their labels if those are distinct."""
-    graph = nx.parse_gml(text, label=None)
+    """Read GML, in which parallel edges need no declaration."""
+    try:
+        graph = nx.parse_gml(text, label=None)
+    except nx.NetworkXError as error:
+        if not re.match(r"edge #.* is duplicated", str(error)):
+            raise
+        declared = re.sub(_FORMATS["GML"], r"\g<0> multigraph 1 ", text, count=1)
+        graph = nx.parse_gml(re.sub(r"\bkey(?=\s+[\d\"])", "id", declared), label=None)
     labels = {node: str(data.get("label", node)) for node, data in graph.nodes(data=True)}
+    return _labelled(nx, graph, labels)
+
+
+def _labelled(nx: Any, graph: Any, labels: dict[str, str]) -> Any:
+    """Name the nodes by their labels if those are distinct."""
     return nx.relabel_nodes(graph, labels) if len(set(labels.values())) == len(graph) else graph
 
 
-def _read_pajek(nx: Any, text: str) -> Any:
-    lines = [line.strip() for line in text.split("\n") if line.strip()]
-    sections = [line.split()[0].lower() for line in lines if line.startswith("*")]
-    if sections[-2:] not in (["*vertices", "*arcs"], ["*vertices", "*edges"]):
-        raise ValueError("expected *vertices and then either *arcs or *edges")
-    return nx.parse_pajek(lines)
+def _from_declared(nx: Any, declared: DeclaredGraph) -> Any:
+    """Build a graph. If any link is directed, each undirected one becomes two arcs."""
+    any_directed = any(link.directed for link in declared.links)
+    graph = nx.MultiDiGraph() if any_directed else nx.MultiGraph()
+    graph.graph[_NOTES] = declared.notes
+    graph.add_nodes_from(declared.labels)
+    for source, target, directed, data in declared.links:
+        graph.add_edges_from([(source, target, data)])
+        if any_directed and not directed and source != target:
+            graph.add_edges_from([(target, source, data)])
+    return _labelled(nx, graph, declared.labels)
 
 
 def _read_json(nx: Any, data: Any) -> Any:
@@ -117,6 +149,14 @@ def _read_json(nx: Any, data: Any) -> Any:
         case {"nodes": _, "adjacency": _}:
             return nx.adjacency_graph(data)
     raise ValueError('expected "nodes" and "edges" or "links", as networkx.node_link_data writes')
+
+
+def _adjacency_comments(text: str) -> tuple[TextLine, ...]:
+    """Return the lines whose comment could be names, as in `hub #1 #2`."""
+    has_header = re.match(_FORMATS[_ADJACENCY], text)  # Its first line is a command, without space.
+    lines = [TextLine(*pair) for pair in enumerate(text.split("\n"), 1) if pair[1].strip()]
+    rows = lines[1:] if has_header else lines
+    return tuple(line for line in rows if re.search(r"(?<!\S)#\w", line.text))
 
 
 def _read_adjacency(nx: Any, text: str) -> Any:

@@ -23,6 +23,7 @@ from decmesh.studies.consensus.edge_list import (
     ListedEdge,
 )
 from decmesh.studies.consensus.graph_documents import parse_document
+from decmesh.studies.consensus.skipped_rows import with_skipped_rows
 from decmesh.tabular.table_rows import (
     DELIMITERS,
     SPACES,
@@ -51,7 +52,7 @@ def parse_edges(text: str, *, adjacency: bool = False) -> EdgeList:
     if document := parse_document(text, adjacency=adjacency):
         return document
     lines = lines_of(text, ARCS_MAX)
-    return _parse_with_header(lines) or _parse_plain(lines)
+    return _parse_with_header(lines) or with_skipped_rows(_parse_plain(lines), lines)
 
 
 def _parse_with_header(lines: Sequence[TextLine]) -> EdgeList | None:
@@ -67,9 +68,9 @@ def _parse_with_header(lines: Sequence[TextLine]) -> EdgeList | None:
             if sender is None or receiver is None:
                 continue
             if _is_header(lines, place, delimiter, (names[sender], names[receiver])):
-                return _parse_table(
-                    names, list(rows_of(lines[place + 1 :], delimiter)), sender, receiver
-                )
+                rows = list(rows_of(lines[place + 1 :], delimiter))
+                table = _parse_table(names, rows, sender, receiver)
+                return with_skipped_rows(table, lines, header=line.number)
             if not line.is_comment:
                 return None
     return None
@@ -156,7 +157,14 @@ def _parse_plain(lines: Sequence[TextLine]) -> EdgeList:
     ]
     keys = {key for text in attributes for key in re.findall(r"""['"](\w+)['"]:""", text)}
     ignored = tuple(sorted(keys - {ROUNDS}))
-    return EdgeList(scheduled, "the first column", directed, named_rounds=True, ignored=ignored)
+    return EdgeList(
+        scheduled,
+        "the first column",
+        directed,
+        named_rounds=True,
+        ignored=ignored,
+        notes=tuple(notes),
+    )
 
 
 def _is_matrix(rows: Sequence[TableRow]) -> bool:

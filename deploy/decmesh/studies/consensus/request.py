@@ -8,13 +8,13 @@ from typing import NamedTuple
 from decmesh.studies.consensus import comparison, variants, wireless_cases
 from decmesh.studies.consensus.arc_file import GraphFileOptions
 from decmesh.studies.consensus.case import ConsensusCase
+from decmesh.studies.consensus.graph_choice import FAMILIES
 from decmesh.studies.consensus.run import grid
 from decmesh.studies.consensus.step_choice import unused_scenario_notes
 from decmesh.studies.consensus.variants import Variant
 
 EPOCHS, PROTOCOL_EPOCHS = 1000, 100
 ROUNDS_MAX = 100_000
-FAMILIES = ("line", "ring", "tree", "random")
 
 
 class ConsensusRequest(NamedTuple):

@@ -10,9 +10,10 @@ from pathlib import Path
 from statistics import fmean
 from typing import NamedTuple
 
-from decmesh.studies.consensus.arc_file import INFERRED, GraphFileOptions, read_arcs
+from decmesh.studies.consensus.arc_file import INFERRED, GraphFileOptions
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.diameter import rounds_needed, rounds_to_observe
+from decmesh.studies.consensus.graph_choice import topologies_by_graph
 from decmesh.studies.consensus.graphs import GRAPHS, Topology, arc_table
 from decmesh.studies.consensus.network import BatchResult
 from decmesh.studies.consensus.round_cost import arc_bytes, round_ticks
@@ -21,7 +22,6 @@ from decmesh.tabular.percentiles import nearest_rank_index
 from module_agent.firmware.superposition import FULL
 from protocol.wire.frames import TICK_MAX
 
-BOARDS_MIN, BOARDS_MAX = 2, 100_000
 LOSS_MAX = 0.9
 NEVER = "never"
 CSV = "consensus.csv"
@@ -116,7 +116,7 @@ def grid(
     A graph is either a family name, which gives one network per size, or a graph file. Files that
     would share a name are named by their paths.
     """
-    by_graph = {graph: _topologies(graph, boards, seed, files) for graph in dict.fromkeys(graphs)}
+    by_graph = topologies_by_graph(graphs, boards, seed, files)
     names = Counter(
         topology.name.lower() for topologies in by_graph.values() for topology in topologies[:1]
     )
@@ -176,26 +176,6 @@ def quantiles_of(values: Iterable[float | None]) -> Quantiles:
 def write_csv(summaries: Sequence[ConsensusRow], path: Path) -> None:
     """Write one line per case. Raises OSError."""
     write_csv_records([_flatten(row) for row in summaries], path)
-
-
-def _topologies(
-    graph: str, sizes: Sequence[int], seed: int, files: GraphFileOptions
-) -> list[Topology]:
-    """Return the networks for one item of `--graph`. Raises ValueError."""
-    if graph in GRAPHS:
-        for size in sizes:
-            if not BOARDS_MIN <= size <= BOARDS_MAX:
-                line = f"--boards {size} is out of range; use {BOARDS_MIN} to {BOARDS_MAX}"
-                raise ValueError(line)
-        return [Topology(graph, size, seed) for size in sizes]
-    try:
-        return [read_arcs(Path(graph), files)]
-    except FileNotFoundError:
-        line = f"unknown graph {graph!r}; use {', '.join(GRAPHS)}, or the path of a graph file"
-        raise ValueError(line) from None
-    except OSError as error:
-        line = f"{graph}: {error.strerror}; --graph takes a graph name or a graph file"
-        raise ValueError(line) from None
 
 
 def _case(

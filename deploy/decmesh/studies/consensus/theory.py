@@ -12,6 +12,7 @@ from statistics import fmean
 from typing import NamedTuple, TypeVar
 
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
+from decmesh.studies.consensus.graphs import Topology
 from decmesh.tabular.columns import Floats
 from module_agent.firmware.election.elector import urgency
 
@@ -66,6 +67,13 @@ def mean_rounds(loss: float, *, at_end: bool) -> float:
     return 2.0 / p_delivery if at_end else 2.0 / p_delivery - 1.0 / (1.0 - loss * loss)
 
 
+def _is_line(topology: Topology) -> bool:
+    """Return whether three connected boards form a line, which a file named `line` need not."""
+    arcs = {(arc.speaker, arc.listener, arc.rounds) for arc in topology.arcs}
+    two_way = arcs == {(receiver, sender, ()) for sender, receiver, _ in arcs}
+    return two_way and len(arcs) in (0, 2 * (topology.boards - 1))
+
+
 def theory_applies(case: ConsensusCase) -> bool:
     """Return whether the closed forms apply to a case."""
     return (
@@ -74,6 +82,7 @@ def theory_applies(case: ConsensusCase) -> bool:
         and not case.variant.delay_rounds
         and case.watched_rounds > R
         and case.topology[:2] == LINE_OF_THREE
+        and _is_line(case.topology)
         and case.rounds == R
         and case.loss > 0.0
     )

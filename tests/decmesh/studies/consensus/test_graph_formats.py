@@ -2,12 +2,13 @@
 
 import json
 import random
+import re
 from functools import partial
 
 import networkx as nx
 import pytest
 
-from decmesh.studies.consensus.arc_file import read_arcs
+from decmesh.studies.consensus.arc_file import GraphFileOptions, read_arcs
 
 
 def arcs_of(path):
@@ -86,3 +87,102 @@ def test_rejection_names_the_cause(tmp_path, text, cause):
 def test_names_that_look_equal_are_one_board(tmp_path):
     (tmp_path / "net").write_text("a,\xe9 b\ne\u0301\xa0b,a\n", encoding="utf-8")
     assert arcs_of(tmp_path / "net") == {("a", "é b"), ("é b", "a")}
+
+
+def read_text(tmp_path, text, name="net"):
+    """Return the arcs as words of a sender and a receiver, and the notes."""
+    notes = []
+    (tmp_path / name).write_text(text)
+    topology = read_arcs(tmp_path / name, GraphFileOptions(report=notes.append))
+    names = topology.labels
+    arcs = sorted(names[arc.speaker] + names[arc.listener] for arc in topology.arcs)
+    return " ".join(arcs), "\n".join(notes)
+
+
+ABC = '*Vertices 3\n1 "a" 0.1 0.2\n2 b\n3 "c"\n'
+
+
+@pytest.mark.parametrize(
+    ("text", "arcs"),
+    [
+        (f"{ABC}*Arcs\n*Edges\n1 2 1\n% cable\n2 3 1 c Blue", "ab ba bc cb"),
+        (f"{ABC}*Arcs\n1 2\n2 3\n*Edges\n3 1", "ab ac bc ca"),
+        (f'{ABC}*Arcs :1 "x"\n1 2\n*Arcs\n2: 2 3 1 [1-5]\n2: 3 1', "ab bc ca"),
+        (f"{ABC}*Arcslist\n1 2 -3\n2 1\n*Edgeslist\n3 2", "ab ac ba bc cb"),
+        (f"{ABC}*Matrix\n0 0.5 0\n0 0\n1\n1 0 0", "ab bc ca"),
+        ("*Vertices 3 1\n*Matrix\n1 1", "12 13 21 31"),
+        ("*Vertices 3\n1 x\n2 x\n3 O'Neil\n*Edges\n1 2\n2 3", "12 21 23 32"),
+        (f"*Partition p\n*Vertices 3\n1\n1\n2\n*Network n\n{ABC}*Edgeslist\n1 2 3", "ab ac ba ca"),
+    ],
+)
+def test_pajek_sections(tmp_path, text, arcs):
+    assert read_text(tmp_path, text)[0] == arcs
+
+
+def test_a_second_pajek_network_is_reported(tmp_path):
+    arcs, notes = read_text(tmp_path, f"*Vertices 2\n*Edges\n1 2\n*Network b\n{ABC}*Edges\n1 3")
+    assert arcs == "12 21"
+    assert "first of 2" in notes
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [
+        (f"\n{ABC}*Matrix\n0 1 0", "net:6: .* 3 rows of 3"),
+        ("*Vertices 999999999\n*Edges\n1 2", "100,000"),
+        (f"{ABC}*Edgse\n1 2", "net:5: .*edgse"),
+        ("*Vertices 3\n*Edges\n1 2", "not connected"),
+        ('<gexf><graph><edges><edge source="a"/></edges></graph></gexf>', "target"),
+        ("source,target\n#1,#2", "no arcs.*comments"),
+    ],
+)
+def test_invalid_documents_name_the_cause(tmp_path, text, cause):
+    with pytest.raises(ValueError, match=cause):
+        read_text(tmp_path, text)
+
+
+@pytest.mark.parametrize("namespace", ["", "http://www.gexf.net/1.3", "http://gexf.net/1.2"])
+def test_gexf_with_any_namespace_and_mixed_edges(tmp_path, namespace):
+    text = f"""<gexf xmlns="{namespace}"><graph defaultedgetype="directed"><edges>
+        <edge source="a" target="b" weight="null"/><edge source="b" target="c" type="mutual"/>
+        <edge source="c" target="a" type="undirected"/></edges></graph></gexf>"""
+    assert read_text(tmp_path, text)[0] == "ab ac bc ca cb"
+
+
+@pytest.mark.parametrize("save", [nx.write_gexf, nx.write_graphml, nx.write_pajek])
+def test_documents_keep_their_schedule(tmp_path, save):
+    graph = nx.DiGraph([("a", "b", {"rounds": "1,3"}), ("b", "a")])
+    graph.graph["edge_default"] = {"rounds": "2"}
+    save(graph, tmp_path / "net")
+    default = () if save is nx.write_pajek else (2,)
+    assert [arc.rounds for arc in read_arcs(tmp_path / "net").arcs] == [(1, 3), default]
+
+
+def test_parallel_gml_edges_are_merged(tmp_path):
+    edge = "edge [ source 0 target 1 key 0 ]"
+    arcs, notes = read_text(tmp_path, f"graph [ node [ id 0 ] node [ id 1 ] {edge} {edge} ]")
+    assert arcs == "01 10"
+    assert "repeated edges: 1" in notes
+
+
+@pytest.mark.parametrize(
+    ("text", "line"),
+    [
+        ("source,target\nhub,#1\n#1,#2", 3),
+        ('source,target\nhub,a\n"# 1","# 2"', 3),
+        ("colour,source,target,km\nred,a,b,1\n#f00,b,c,2", 3),
+        ("x,a\nsource,target\na,b", 1),
+        ("#1 #2\na b", 1),
+        ("a -- b\n#1 -- #2", 2),
+        ("a b {}\n#1 b {'weight': 2}", 2),
+        ("a b\n# b c 1-3", 2),
+        ("#net.py\n# GMT Mon\n# \na b #1\nb", 4),
+        ("#net.py\n# GMT Mon\n# \na b\nb", None),
+        ("# left leg\n# a receives from b\na b  # cable\n####\n# the end", None),
+        ("# source,target\na,b", None),
+        ("Cables\nsource,target\na,b\n# spare cables", None),
+    ],
+)
+def test_comments_that_could_be_links_are_reported(tmp_path, text, line):
+    found = re.search(r"could be links: 1, the first in line (\d+)", read_text(tmp_path, text)[1])
+    assert (found and int(found[1])) == line
