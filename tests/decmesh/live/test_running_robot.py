@@ -3,6 +3,7 @@
 import pytest
 
 from decmesh.live.running_robot import status_curves, status_point
+from protocol.wire.status import BusLineStatus, BusStatus
 from tests.decmesh.statuses import board_status, link_status, robot_status
 
 
@@ -23,6 +24,22 @@ def test_loss_is_ordered_as_in_playback_and_unknown_without_a_board():
         ("knee → hip", None),
         ("hip → knee", None),
     ]
+
+
+@pytest.mark.parametrize(
+    ("shares", "expected"),
+    [
+        ({}, {"bus": 50.0}),
+        ({"ankle-knee": 0.25, "knee-hip": 0.5}, {"ankle-knee": 25.0, "knee-hip": 50.0}),
+    ],
+)
+def test_each_line_has_a_load_unless_an_earlier_plant_reports_none(shares, expected):
+    def at(time_s):
+        lines = [BusLineStatus(name, share * time_s) for name, share in shares.items()]
+        return robot_status(bus=BusStatus("can", 0.5, 0.5 * time_s, time_s, [], [], lines))
+
+    names, loads = status_curves(at(2))[-1].names, status_point(at(2), at(1))[-len(expected) :]
+    assert dict(zip(names, loads, strict=True)) == expected
 
 
 @pytest.mark.parametrize(("module", "has_angle"), [(None, False), ("head", True)])

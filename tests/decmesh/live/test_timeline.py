@@ -45,6 +45,7 @@ RUNS = {
     ),
     "wireless": lambda: native_spool("wireless", *SHORT),
     "bus": lambda: native_spool("can-fd", *SHORT, CUT, "bus.every_ticks=2", "election.rounds=6"),
+    "lines": lambda: native_spool("can-fd", *SHORT, CUT, "bus.per=cable"),
     "realtime": lambda: realtime_spool(*SHORT, CUT),
     "never healed": lambda: native_spool(
         "paper", *SHORT, 'event=[{at_s=0.2, do="cut", link="all"}]'
@@ -171,6 +172,15 @@ def test_the_bus_plot_averages_to_the_load_in_the_summary():
     routes = recorded_routes([recorded("bus")])
     load = np.mean([point[-1] for point in get(routes, "range")["points"]]) / 100
     assert load == pytest.approx(get(routes, "figures")["bus_load"], rel=1e-3)
+
+
+def test_the_bus_plot_has_a_curve_for_each_line():
+    lines = recorded("lines").analysis.bus.lines
+    routes = recorded_routes([recorded("lines")])
+    assert recorded("lines").curves[-1].names == ["ankle-knee", "knee-hip"]
+    loads = np.mean([point[-2:] for point in get(routes, "range")["points"]], axis=0) / 100
+    assert loads == pytest.approx([line.load for line in lines], rel=1e-3)
+    assert get(routes, "figures")["bus_line"] == max(lines, key=lambda line: line.load).name
 
 
 def test_the_deadline_plot_has_values_in_realtime():
