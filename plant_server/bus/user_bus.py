@@ -204,7 +204,7 @@ class UserBus(RobotBus):
             arbiter.run_until(end_ns, progress := BusProgress([], transmissions))
             for frame, arrived_ns in progress.deliveries:
                 if arrived_ns is None:
-                    self._settle(ports[frame.sender], frame, None, tick, settled)
+                    self._settle_at(ports[frame.sender], frame, None, tick, settled)
                 else:
                     arrived.append((arrived_ns, line, frame))
         self._deliver(sorted(arrived, key=itemgetter(0)), tick, settled)
@@ -221,7 +221,7 @@ class UserBus(RobotBus):
             port, sent_tick = self._ports[line][frame.sender], frame.ready_ns // self.tick_ns
             routes = _mask(port.batches[sent_tick].routes)
             arrivals.append(Arrival(arrived_ns, frame.sender, sent_tick, frame.place, line, routes))
-            self._settle(port, frame, arrived_ns, tick, settled)
+            self._settle_at(port, frame, arrived_ns, tick, settled)
         self._list(arrivals, tick)
 
     def _list(self, arrivals: list[Arrival], tick: int) -> None:
@@ -237,7 +237,7 @@ class UserBus(RobotBus):
         """Drop the frames that have timed out, and count the gaps of the routes."""
         expired_ns = (tick + 2 - AGE_TICKS_MAX) * self.tick_ns
         for frame in port.discard(expired_ns) if port.batches else ():
-            self._settle(port, frame, None, tick, settled)
+            self._settle_at(port, frame, None, tick, settled)
         for route in port.routes:
             waits = port.batches and self._incarnations[route.link[1]]
             route.tally.count_gap(is_gap=route.arrival_tick != tick and bool(waits))
@@ -284,7 +284,7 @@ class UserBus(RobotBus):
         for route in port.open_routes:
             route.tally.sent += count
 
-    def _settle(
+    def _settle_at(
         self, port: _Port, frame: BusFrame, arrived_ns: int | None, tick: int, settled: Settled
     ) -> None:
         sent_tick = frame.ready_ns // self.tick_ns
