@@ -110,6 +110,14 @@ def test_processes_agree_and_the_recording_needs_no_port(folder, cable, tmp_path
     assert cable.requests == requests
 
 
+def test_a_chip_on_a_ring_of_uarts_equals_the_host_library(folder, cable):
+    ring = {"bus.kind": "uart", "network.spare_links": ["ankle-hip"]}
+    path = folder / "robot.toml"
+    on_host, on_port = (decmesh.run(path, set=keys | ring) for keys in (SHORT, on_chip(cable)))
+    assert state(on_port) == state(on_host)
+    assert cable.requests > 60
+
+
 def test_garbage_between_packets_changes_nothing(folder, cable):
     rng = random.Random(1)
     cable.to_chip = cable.to_host = lambda packet: rng.randbytes(rng.randrange(30)) + encode(packet)
