@@ -1,6 +1,7 @@
 """A trace keeps the outages of its measurement, and a run can reach them."""
 
 import re
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -157,3 +158,33 @@ def test_the_advice_for_a_long_trace_covers_its_worst_part(outage_s: int) -> Non
     assert states(scenario) == [(0, 1, 0), (1000, 0, 1), (1000 * (1 + outage_s), 1, 0)]
     assert "mean delay" in " ".join(link_notes(scenario))
     assert list(event_warnings(traced(text, "link.trace_start_s=50")))
+
+
+@pytest.mark.parametrize("slow_from_s", [40, 110])
+def test_a_short_outage_does_not_hide_a_worse_stretch(slow_from_s: int) -> None:
+    def cell(row: int) -> str:
+        return "" if 1000 <= row < 1003 else "30" if 0 <= row / 50 - slow_from_s < 8 else "1"
+
+    text = "time_s,delay_ms\n" + "".join(f"{row / 50},{cell(row)}\n" for row in range(6000))
+    settings = ["link.trace_start_s=19"]
+    (warning,) = event_warnings(traced(text, *settings))
+    scenario = traced(text, *settings, *re.findall(r"\S+=[\d.]+", warning))
+    assert not list(event_warnings(scenario))
+    steps = pairwise(states(scenario))
+    assert [end[0] - tick for (tick, delay_ticks, _), end in steps if delay_ticks == 30] == [8000]
+
+
+@pytest.mark.parametrize("first", range(0, 256, 15))
+@pytest.mark.parametrize("lost", [1, 200, 255, 300])
+def test_an_outage_is_found_wherever_a_counter_of_eight_bits_wraps(first: int, lost: int) -> None:
+    rows = [*range(300), *range(300 + lost, 600 + lost)]
+    # Irregular times leave the sequence number as the only evidence.
+    lines = (f"{row / 100 + row % 3 * 0.004},{(first + row) % 256},0.4\n" for row in rows)
+    (outage_s,) = outages_s(read("time_s,seq,rtt_ms\n" + "".join(lines)))
+    assert outage_s == pytest.approx(lost / 100, abs=0.02)
+
+
+def test_a_ping_log_without_its_summary_gets_a_note() -> None:
+    text = "PING a (10.0.0.1) 56(84) bytes of data.\n" + replies(1, 0)
+    assert "no summary" in " ".join(read(text).notes)
+    assert not read(text + summary(100, 100, 990)).notes

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
+from decmesh.scenario.traces.gaps import LONG_INTERVALS
 from decmesh.scenario.traces.requests import SEQUENCE_NUMBERS
 from decmesh.scenario.traces.samples import Sample, median_low
 from decmesh.tabular.number_table import NumberTable, is_number
@@ -27,6 +28,7 @@ _BAD = re.compile(
 _TRUE, _FALSE = {"true", "yes", "1", "1_0"}, {"false", "no", "0", "0_0"}
 _NOTHING = {"", "none", "null", "nan", "na", "n_a", "no_error"}
 _INTEGER = re.compile(r"(\d{1,18})(?:[.,]0*)?")
+BYTE_NUMBERS = 256
 REORDERED_ROWS_MAX = 100
 
 
@@ -100,15 +102,21 @@ def with_missing_numbers(
         if not (numbers := _sequence_numbers(table, column)):
             continue
         unused.discard(column)
-        steps = [(b - a) % SEQUENCE_NUMBERS if b < a else b - a for a, b in pairwise(numbers)]
+        period = BYTE_NUMBERS if max(numbers) == BYTE_NUMBERS - 1 else SEQUENCE_NUMBERS
+        steps = [(b - a) % period if b < a else b - a for a, b in pairwise(numbers)]
         spans = list(zip(steps, pairwise(samples), strict=True))
         interval_s = median_low([b.time_s - a.time_s for step, (a, b) in spans if step == 1])
         outages, missing = [], 0
         for row, (step, (earlier, later)) in enumerate(spans):
-            if step <= 1 or (numbers[row + 1] < numbers[row] and step > SEQUENCE_NUMBERS // 2):
+            intervals = round((later.time_s - earlier.time_s) / interval_s)
+            if numbers[row + 1] <= numbers[row] and intervals > LONG_INTERVALS:
+                lost = intervals - 1  # The counter has wrapped, or the sender has restarted.
+            elif step <= 1 or (numbers[row + 1] < numbers[row] and step > period // 2):
                 continue
-            near = set(numbers[max(row - REORDERED_ROWS_MAX, 0) : row + REORDERED_ROWS_MAX])
-            if lost := step - 1 - len([n for n in near if 0 < n - numbers[row] < step]):
+            else:
+                near = set(numbers[max(row - REORDERED_ROWS_MAX, 0) : row + REORDERED_ROWS_MAX])
+                lost = step - 1 - len([n for n in near if 0 < n - numbers[row] < step])
+            if lost:
                 lead_s = min(interval_s, (later.time_s - earlier.time_s) / (lost + 1))
                 outages.append(Sample(earlier.time_s + lead_s, 0.0, 1.0))
                 missing += lost

@@ -151,6 +151,11 @@ def parse_ping_log(lines: Sequence[TextLine]) -> Trace:
             f"the file has {len(log.round_trips_ms):,} of the summary's {log.received:,} replies"
             " and no header, so it is replayed from its first request"
         )
+    elif log.first is not None:
+        notes.append(
+            "the log has no summary, so an outage at its end would not show; end ping with Ctrl-C,"
+            " -w or -c"
+        )
     if elapsed_s and len(numbers) != log.transmitted:  # The total time is that of other requests.
         interval_s, elapsed_s = elapsed_s / (log.transmitted - 1), None
     if (errors := log.send_errors.total()) > (lost := len(numbers) - len(log.round_trips_ms)):

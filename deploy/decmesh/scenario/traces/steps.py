@@ -183,7 +183,7 @@ def _notes(trace: Trace, steps: Sequence[Step], ticks: int, timing: LinkTiming) 
         if is_short(length_s, tick_ms):
             fix = f"set run.duration_s={length_s:.9g} to use it all"
         yield (
-            f"the run uses only the first {run_s:.9g} s of {length_s:.9g} s; the rest has delays"
+            f"the run uses only {run_s:.9g} s of {length_s:.9g} s; the rest has delays"
             f" of up to {max(sample.delay_ms for sample in rest):.4g} ms and loss in"
             f" {sum(sample.loss > 0.0 for sample in rest):,} of {counted(len(rest), 'sample')};"
             f" {fix}"

@@ -3,9 +3,9 @@
 The extremes of a random trace grow with its length. Each comparison therefore has a factor and a
 margin, which a stationary trace rarely exceeds.
 
-No run may cover all peaks of a long trace. They rank as outage, loss and delay: a run from a chosen
-start that contains one peak is conclusive despite those of lower rank. Each advice thus leads to a
-higher rank or to a verdict.
+A run must cover the peaks of outage, loss and delay together. If they are too far apart for that,
+it must cover the one that leaves a board with the oldest data. Each advice thus leads to more
+peaks, to a worse one, or to a verdict.
 """
 
 from bisect import bisect
@@ -27,11 +27,21 @@ LOSS_FACTOR, LOSS_MARGIN = 1.5, 0.05
 DELAY_FACTOR, DELAY_MARGIN_TICKS = 1.5, 0.5
 LEAD_S, RECOVERY_S = 1.0, 1.0
 """The times that an advised run has before and after the part."""
+STRETCH_S = 9.0
 
 
 class _Peak(NamedTuple):
     value: float
     start_s: float
+
+
+class _Part(NamedTuple):
+    """The peak of one measure. A worse part compares greater."""
+
+    staleness: float
+    start_s: float
+    end_s: float
+    name: str
 
 
 class UnusedPart(NamedTuple):
@@ -71,29 +81,63 @@ def untested_part(
             f"mean delay of {delay.value * tick_ms:.3g} ms",
         ),
     )
-    has_peak = False
+    omitted, covered = list[_Part](), list[_Part]()
     for peak, in_run, (factor, margin, length_s, name) in zip(
         peaks, _peaks(used, run_s, window_s, timing), measures, strict=True
     ):
+        span_s = peak.start_s, peak.start_s + max(window_s, outage.value)
+        staleness = _staleness(trace.samples, end_s, span_s, timing)
+        part = _Part(staleness, peak.start_s, peak.start_s + length_s, name)
         if peak.value > factor * in_run.value + margin:
-            if is_short(end_s, tick_ms) and (trace.duration_s or not start_s):
-                fix = f"run.duration_s={whole_ticks_s(end_s, tick_ms):.9g}"
-            else:
-                fix = _settings_around(peak.start_s, length_s, run_s, tick_ms, start_key)
-            text = (
-                f"its {name} from {peak.start_s:.6g} s was not tested, because the run covers"
-                f" {start_s or 0.0:.9g} s to {(start_s or 0.0) + run_s:.9g} s; set {fix}"
-            )
-            return UnusedPart(text, is_decisive=start_s is None or not has_peak)
-        has_peak |= peak.value > margin and in_run.value >= peak.value - margin / 10
-    return None
+            omitted.append(part)
+        elif start_s is not None and peak.value > margin >= 10 * (peak.value - in_run.value):
+            covered.append(part)
+    if not omitted:
+        return None
+    worst, is_decisive = max(omitted), True
+    if is_short(end_s, tick_ms) and (trace.duration_s or not start_s):
+        fix = f"run.duration_s={whole_ticks_s(end_s, tick_ms):.9g}"
+    else:
+        first_s, needed_s = _run_around([*omitted, *covered], run_s)
+        if not is_short(needed_s, tick_ms):
+            first_s, needed_s = _run_around([worst], run_s)
+            is_decisive = worst == max([worst, *covered])
+        longer = f" and run.duration_s={whole_ticks_s(needed_s, tick_ms):.9g}"
+        fix = f"{start_key}={first_s:.9g}{longer * (needed_s > run_s)}"
+    text = (
+        f"its {worst.name} from {worst.start_s:.6g} s was not tested, because the run covers"
+        f" {start_s or 0.0:.9g} s to {(start_s or 0.0) + run_s:.9g} s; set {fix}"
+    )
+    return UnusedPart(text, is_decisive)
 
 
-def _settings_around(part_s: float, length_s: float, run_s: float, tick_ms: float, key: str) -> str:
-    start_s = max(floor(10 * (part_s - LEAD_S)) / 10, 0.0)
-    needed_s = round(part_s - start_s + length_s + RECOVERY_S, 1)
-    longer = f" and run.duration_s={whole_ticks_s(needed_s, tick_ms):.9g}"
-    return f"{key}={start_s:.9g}{longer * (needed_s > run_s)}"
+def _run_around(parts: Sequence[_Part], run_s: float) -> tuple[float, float]:
+    """Return the start and the duration of a run that has all the parts."""
+    start_s = max(floor(10 * (min(part.start_s for part in parts) - LEAD_S)) / 10, 0.0)
+    needed_s = round(max(part.end_s for part in parts) - start_s + RECOVERY_S, 1)
+    if needed_s > run_s:  # The last peak may be only the start of a bad stretch.
+        needed_s = max(needed_s, round(max(part.start_s for part in parts) - start_s + STRETCH_S))
+    return start_s, needed_s
+
+
+def _staleness(
+    samples: Sequence[Sample], end_s: float, span_s: tuple[float, float], timing: LinkTiming
+) -> float:
+    """Return the integral over a span of the age of the newest frame, in s²."""
+    total = down_s = 0.0
+    for sample, next_s in zip(
+        samples, [*(each.time_s for each in samples[1:]), end_s], strict=True
+    ):
+        length_s = min(next_s, span_s[1]) - max(sample.time_s, span_s[0])
+        if length_s <= 0.0:
+            continue
+        state = sample_state(sample, timing)
+        if state.loss == 1.0:
+            total, down_s = total + (down_s + length_s / 2) * length_s, down_s + length_s
+        else:
+            age_ticks = state.delay_ticks + state.loss / (1.0 - state.loss)
+            total, down_s = total + 1e-3 * timing.tick_ms * age_ticks * length_s, 0.0
+    return total
 
 
 def _peaks(
