@@ -81,6 +81,9 @@ LIMITS = {
         ("uart", "paper", *UART, f"bus.{key}")
         for key in ("broadcast=true", "per=robot", "per=limb")
     ],
+    "Bus: `network.ready_ms`": [
+        ("network.ready_ms", "paper", "bus.kind=can-fd", "network.ready_ms=0.4")
+    ],
     "Bus: Keys of another kind of bus": [
         ("extended_ids", "paper", "bus.kind=uart", "bus.extended_ids=true")
     ],

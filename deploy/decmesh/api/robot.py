@@ -24,7 +24,12 @@ from decmesh.recording.trajectory import block_columns, block_trajectory
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.load import event_context_of
 from decmesh.scenario.messages.validation_errors import error_lines
-from decmesh.scenario.schema.event_commands import EventContext, commands, rounded_delays
+from decmesh.scenario.schema.event_commands import (
+    EventContext,
+    commands,
+    jitter_shares,
+    rounded_delays,
+)
 from decmesh.scenario.schema.event_tables import AnyEvent
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.tabular.columns import Floats
@@ -338,7 +343,8 @@ class Robot:
             raise EventError("; ".join(error_lines(error, AnyEvent))) from None
         except ResolutionError as error:
             raise EventError(str(error)) from error
-        for note in rounded_delays(event_table, self._event_context):
+        context = self._event_context
+        for note in (*rounded_delays(event_table, context), *jitter_shares(event_table, context)):
             warn_at_call(note)
 
     def _check_start(self, at_s: float) -> None:

@@ -10,7 +10,7 @@ Rule 3: jitter adds to the delay before rule 1 applies. A board draws whole tick
 Boards get whole ticks either way. Frames, firmware and the tick loops do not depend on the key.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 
 from decmesh.scenario.ticks import rounding_notes, ticks_up
@@ -18,6 +18,8 @@ from protocol.counts import counted
 from protocol.robot.scenario import Scenario
 
 READY_KEY = "network.ready_ms"
+SHARE_TOLERANCE = 0.01
+"""A share of frames that is off by less than this gets no note."""
 
 
 class LinkTiming(NamedTuple):
@@ -45,6 +47,23 @@ class LinkTiming(NamedTuple):
         if self.ready_ms is None:
             return self.late_ticks(jitter_ms)
         return max(self.late_ticks(ms + jitter_ms) - self.late_ticks(ms) for ms in delays_ms)
+
+    def jitter_share_notes(self, jitter_ms: float, delays_ms: Collection[float]) -> Iterator[str]:
+        """Yield a note if rule 3 delays another share of frames than a continuous jitter would."""
+        if self.ready_ms is None:
+            return
+        ticks, shares = self.jitter_ticks(jitter_ms, delays_ms), {}
+        for delay_ms in sorted(delays_ms):
+            slack_ms = (self.late_ticks(delay_ms) + 1) * self.tick_ms - self.ready_ms - delay_ms
+            shares[delay_ms] = max(round(1.0 - slack_ms / jitter_ms, 9), 0.0)
+        drawn = ticks / (ticks + 1)
+        worst_ms = max(shares, key=lambda delay_ms: abs(shares[delay_ms] - drawn))
+        if abs(shares[worst_ms] - drawn) >= SHARE_TOLERANCE:
+            yield (
+                f"a jitter of {jitter_ms:.10g} ms on a delay of {worst_ms:.10g} ms is drawn in"
+                f" whole ticks, so it delays {100 * drawn:.3g}% of the frames by a tick or more;"
+                f" in continuous time it would delay {100 * shares[worst_ms]:.3g}%"
+            )
 
     def written_ticks(self, late_ticks: float) -> float:
         """Return a delay or jitter, in ticks, that resolves to `late_ticks` again."""

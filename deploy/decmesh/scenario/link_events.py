@@ -9,6 +9,7 @@ from decmesh.scenario.schema.event_commands import (
     EventContext,
     commands,
     initial_link_change,
+    jitter_shares,
     rounded_delays,
     table_pairs,
 )
@@ -109,7 +110,14 @@ def _split(written: Sequence[Timed]) -> tuple[list[tuple[int, Command]], list[Le
 def _rounding_notes(
     tables: Sequence[InitialLinkFaultTable | AnyEvent], context: EventContext
 ) -> list[str]:
-    notes = list(dict.fromkeys(note for table in tables for note in rounded_delays(table, context)))
+    rounded = [note for table in tables for note in rounded_delays(table, context)]
+    shares = [note for table in tables for note in jitter_shares(table, context)]
+    # A distorted share can change a verdict, so many rounded values must not hide it.
+    return _shortened(rounded) + _shortened(shares)
+
+
+def _shortened(notes: list[str]) -> list[str]:
+    notes = list(dict.fromkeys(notes))
     if len(notes) > ROUNDING_NOTES_MAX:
         return [f"{notes[0]}; {len(notes) - 1:,} other values are rounded too"]
     return notes

@@ -44,6 +44,31 @@ def test_frames_are_as_late_as_in_continuous_time(seed: int) -> None:
     assert {link.delivery(tick).late_ticks[0] for tick in range(200)} == expected
 
 
+@pytest.mark.parametrize(("delay_ms", "jitter_ms"), [(0.3, 0.301), (0.59, 0.5), (0.8, 2.0)])
+def test_a_note_gives_the_drawn_and_the_continuous_share(delay_ms, jitter_ms) -> None:
+    scenario = load("paper", [READY, f"link.delay_ms={delay_ms}", f"link.jitter_ms={jitter_ms}"])
+    (note,) = (note for note in link_notes(scenario) if "continuous" in note)
+    faults, random, frames = scenario.initial_link_parameters(0, 1), Random(1), 5000
+    link = LinkModel(seed=1, sender=0, receiver=1, initial_faults=faults)
+    drawn = [link.delivery(tick).late_ticks[0] for tick in range(frames)]
+    continuous = [int(0.4 + delay_ms + random.uniform(0.0, jitter_ms)) for _ in range(frames)]
+    expected = [
+        100 * sum(late > faults.delay_ticks for late in ticks) / frames
+        for ticks in (drawn, continuous)
+    ]
+    stated = [float(word[:-1]) for word in note.split() if word.endswith("%")]
+    assert stated == pytest.approx(expected, abs=2.0)
+
+
+def test_other_rounded_values_do_not_hide_the_share() -> None:
+    settings = [
+        f"link.{name}.delay_ms={ms}" for name, ms in (("ankle-knee", 0.1), ("knee-hip", 0.2))
+    ]
+    notes = link_notes(load("paper", [READY, *settings, "link.delay_ms=0.3", "link.jitter_ms=0.6"]))
+    assert any("other values are rounded" in note for note in notes)
+    assert any("continuous" in note for note in notes)
+
+
 def test_a_jitter_depends_only_on_the_delays_of_its_link() -> None:
     settings = [READY, "link.knee-hip.delay_ms=0.5"]
     settings += [f"link.{name}.jitter_ms=0.3" for name in ("ankle-knee", "knee-hip")]

@@ -142,12 +142,19 @@ def link_parameters(table: LinkFaultTable, pairs: Pairs, context: EventContext) 
 
 
 def _jitter_ticks(table: LinkFaultTable | DelayTable, pairs: Pairs, context: EventContext) -> int:
-    """Return the jitter in ticks. A table's own delay ends with it, so it is never without one."""
+    delays_ms = _delays_under_jitter(table, pairs, context)
+    return context.timing.jitter_ticks(table.jitter_ms or 0.0, delays_ms)
+
+
+def _delays_under_jitter(
+    table: LinkFaultTable | DelayTable, pairs: Pairs, context: EventContext
+) -> set[float]:
+    """Return the delays to which a table's jitter adds. Its own delay lasts as long as it does."""
     links = pairs or all_pairs(context.adjacency)
     delays_ms = {delay for pair in links for delay in context.delays_ms.get(pair, (0.0,))}
     if table.delay_ms is not None:
         delays_ms = delays_ms - {0.0} | {table.delay_ms}
-    return context.timing.jitter_ticks(table.jitter_ms or 0.0, delays_ms or {0.0})
+    return delays_ms or {0.0}
 
 
 def table_pairs(
@@ -165,6 +172,15 @@ def rounded_delays(table: BaseModel, context: EventContext) -> Iterator[str]:
         if table.jitter_ms:
             ticks = _jitter_ticks(table, table_pairs(table, context), context)
             yield from context.timing.notes("jitter", table.jitter_ms, ticks)
+
+
+def jitter_shares(table: BaseModel, context: EventContext) -> Iterator[str]:
+    """Yield a note if whole ticks distort the share of frames that a table's jitter delays."""
+    if not isinstance(table, InitialLinkFaultTable | LinkFaultEventTable | DelayTable):
+        return
+    if table.jitter_ms:
+        delays_ms = _delays_under_jitter(table, table_pairs(table, context), context)
+        yield from context.timing.jitter_share_notes(table.jitter_ms, delays_ms)
 
 
 def initial_link_change(
