@@ -6,6 +6,10 @@ Rule 2: a frame leaves `network.ready_ms` after the start of its tick. Without t
         at the end, so every delay is rounded up.
 Rule 3: jitter adds to the delay before rule 1 applies. A board draws whole ticks, so the jitter in
         ticks is the most that it adds to any delay of its table's links.
+Rule 4: with `ready_ms`, the last of these ticks is drawn apart, as the link's `reorder`, with the
+        probability that gives the mean of a uniform jitter in continuous time. That is exact if
+        the jitter passes the start of one tick, or spans whole ticks. A scenario that sets
+        `reorder` itself keeps it, and draws all ticks alike.
 
 Boards get whole ticks either way. Frames, firmware and the tick loops do not depend on the key.
 """
@@ -14,6 +18,7 @@ from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 
 from decmesh.scenario.ticks import rounding_notes, ticks_up
+from protocol.arithmetic.functions import ordered_sum
 from protocol.counts import counted
 from protocol.robot.scenario import Scenario
 
@@ -48,15 +53,22 @@ class LinkTiming(NamedTuple):
             return self.late_ticks(jitter_ms)
         return max(self.late_ticks(ms + jitter_ms) - self.late_ticks(ms) for ms in delays_ms)
 
-    def jitter_share_notes(self, jitter_ms: float, delays_ms: Collection[float]) -> Iterator[str]:
-        """Yield a note if rule 3 delays another share of frames than a continuous jitter would."""
+    def jitter_draws(self, jitter_ms: float, delays_ms: Collection[float]) -> tuple[int, float]:
+        """Apply rule 4: return the uniform draw's range, and the probability of a tick more."""
+        if not (ticks := self.jitter_ticks(jitter_ms, delays_ms)):
+            return 0, 0.0
+        mean_ticks = max(ordered_sum(self._late_shares(jitter_ms, ms)) for ms in delays_ms)
+        return ticks - 1, min(max(round(mean_ticks - (ticks - 1) / 2, 9), 0.0), 1.0)
+
+    def jitter_share_notes(
+        self, jitter_ms: float, delays_ms: Collection[float], draws: tuple[int, float]
+    ) -> Iterator[str]:
+        """Yield a note if the draws delay another share of frames than a continuous jitter does."""
         if self.ready_ms is None:
             return
-        ticks, shares = self.jitter_ticks(jitter_ms, delays_ms), {}
-        for delay_ms in sorted(delays_ms):
-            slack_ms = (self.late_ticks(delay_ms) + 1) * self.tick_ms - self.ready_ms - delay_ms
-            shares[delay_ms] = max(round(1.0 - slack_ms / jitter_ms, 9), 0.0)
-        drawn = ticks / (ticks + 1)
+        ticks, probability = draws
+        drawn = 1.0 - (1.0 - probability) / (ticks + 1)
+        shares = {ms: next(self._late_shares(jitter_ms, ms), 0.0) for ms in sorted(delays_ms)}
         worst_ms = max(shares, key=lambda delay_ms: abs(shares[delay_ms] - drawn))
         if abs(shares[worst_ms] - drawn) >= SHARE_TOLERANCE:
             yield (
@@ -64,6 +76,12 @@ class LinkTiming(NamedTuple):
                 f" whole ticks, so it delays {100 * drawn:.3g}% of the frames by a tick or more;"
                 f" in continuous time it would delay {100 * shares[worst_ms]:.3g}%"
             )
+
+    def _late_shares(self, jitter_ms: float, delay_ms: float) -> Iterator[float]:
+        """Yield the shares of frames that a uniform jitter delays by at least 1, 2, … ticks."""
+        for tick in range(self.late_ticks(delay_ms), self.late_ticks(delay_ms + jitter_ms)):
+            slack_ms = (tick + 1) * self.tick_ms - (self.ready_ms or 0.0) - delay_ms
+            yield round(1.0 - slack_ms / jitter_ms, 9)
 
     def written_ticks(self, late_ticks: float) -> float:
         """Return a delay or jitter, in ticks, that resolves to `late_ticks` again."""

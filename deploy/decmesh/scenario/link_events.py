@@ -11,6 +11,7 @@ from decmesh.scenario.schema.event_commands import (
     initial_link_change,
     jitter_shares,
     rounded_delays,
+    sets_reorder,
     table_pairs,
 )
 from decmesh.scenario.schema.event_tables import (
@@ -52,7 +53,10 @@ def resolve_events(
     """Resolve validated tables. Later `[[link]]` tables take priority. Raises `ConflictError`."""
     traces = replays({i: (link, table_pairs(link, context)) for i, link in enumerate(links)})
     if context.ready_ms is not None:
-        context = context._replace(delays_ms=_delays_ms(links, tables, traces, context))
+        context = context._replace(
+            delays_ms=_delays_ms(links, tables, traces, context),
+            has_reorder=any(map(sets_reorder, (*links, *tables))),
+        )
     initial, names = [], dict[tuple[int, int], dict[str, float]]()
     for link in links:
         pairs, change = initial_link_change(link, context)

@@ -69,6 +69,7 @@ from plant_server.session.step_check import check_steps, with_enough_steps
 from protocol.process import scenario_loader
 from protocol.robot.biped import Biped
 from protocol.robot.bus import joins_ankles
+from protocol.robot.events import LinkChange
 from protocol.robot.hardware import BOARDS_MAX, EstimatorSpec, FootSpec, UnattendedJoint
 from protocol.robot.leg_rules import FIRST_LEG_RULES
 from protocol.robot.network import Network, network_of, with_links
@@ -166,7 +167,15 @@ def event_context_of(scenario: Scenario) -> EventContext:
         two_legs=scenario.has_two_legs,
         ready_ms=scenario.rig.link_ready_ms,
         has_bus=scenario.bus is not None,
+        has_reorder=_has_reorder(scenario),
     )
+
+
+def _has_reorder(scenario: Scenario) -> bool:
+    """Return whether a link reorders frames by itself, and not as a part of its jitter."""
+    commands = (event.command for event in scenario.events)
+    changes = [*scenario.link_faults, *(each for each in commands if isinstance(each, LinkChange))]
+    return any("reorder" in each.changes and "jitter_ticks" not in each.changes for each in changes)
 
 
 def _validate_and_resolve(

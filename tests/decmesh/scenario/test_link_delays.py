@@ -40,13 +40,36 @@ def test_frames_are_as_late_as_in_continuous_time(seed: int) -> None:
     faults = load("paper", [*timing, *settings]).initial_link_parameters(0, 1)
     link = LinkModel(seed=seed, sender=0, receiver=1, initial_faults=faults)
     arrivals_us = range(ready_us + delay_us, ready_us + delay_us + jitter_us + 1, 50)
-    expected = {missed_ticks(arrival_us, tick_us) for arrival_us in arrivals_us}
-    assert {link.delivery(tick).late_ticks[0] for tick in range(200)} == expected
+    possible = [missed_ticks(arrival_us, tick_us) for arrival_us in arrivals_us]
+    likely = possible[1:] or possible  # A jitter of exactly 0 has no probability.
+    assert (
+        set(likely) <= {link.delivery(tick).late_ticks[0] for tick in range(200)} <= set(possible)
+    )
+
+
+@pytest.mark.parametrize("seed", range(16))
+def test_a_jitter_delays_as_many_frames_as_in_continuous_time(seed: int) -> None:
+    random, frames = Random(seed), 2000
+    delay_ms = round(random.uniform(0.0, 1.5), 3)
+    jitter_ms = round(
+        random.choice([random.random(), random.random(), 2.0, 1 + 2 * random.random()]), 3
+    )
+    scenario = load("paper", [READY, f"link.delay_ms={delay_ms}", f"link.jitter_ms={jitter_ms}"])
+    faults = scenario.initial_link_parameters(0, 1)
+    link = LinkModel(seed=seed, sender=0, receiver=1, initial_faults=faults)
+    drawn = [link.delivery(tick).late_ticks[0] for tick in range(frames)]
+    continuous = [int(0.4 + delay_ms + jitter_ms * (i + 0.5) / frames) for i in range(frames)]
+    assert sum(drawn) / frames == pytest.approx(sum(continuous) / frames, abs=0.06)
+    if jitter_ms <= 1.0 or jitter_ms.is_integer():
+        for ticks in range(6):
+            assert drawn.count(ticks) == pytest.approx(continuous.count(ticks), abs=0.04 * frames)
+        assert not any("continuous" in note for note in link_notes(scenario))
 
 
 @pytest.mark.parametrize(("delay_ms", "jitter_ms"), [(0.3, 0.301), (0.59, 0.5), (0.8, 2.0)])
 def test_a_note_gives_the_drawn_and_the_continuous_share(delay_ms, jitter_ms) -> None:
-    scenario = load("paper", [READY, f"link.delay_ms={delay_ms}", f"link.jitter_ms={jitter_ms}"])
+    settings = [f"link.delay_ms={delay_ms}", f"link.jitter_ms={jitter_ms}", "link.reorder=0"]
+    scenario = load("paper", [READY, *settings])
     (note,) = (note for note in link_notes(scenario) if "continuous" in note)
     faults, random, frames = scenario.initial_link_parameters(0, 1), Random(1), 5000
     link = LinkModel(seed=1, sender=0, receiver=1, initial_faults=faults)
@@ -73,7 +96,10 @@ def test_a_jitter_depends_only_on_the_delays_of_its_link() -> None:
     settings = [READY, "link.knee-hip.delay_ms=0.5"]
     settings += [f"link.{name}.jitter_ms=0.3" for name in ("ankle-knee", "knee-hip")]
     scenario = load("paper", settings)
-    assert [scenario.initial_link_parameters(*p).jitter_ticks for p in ((0, 1), (1, 2))] == [0, 1]
+    assert [scenario.initial_link_parameters(*p).reorder for p in ((0, 1), (1, 2))] == [
+        0,
+        pytest.approx(2 / 3),
+    ]
 
 
 def test_the_note_names_the_key_unless_a_bus_excludes_it() -> None:

@@ -76,6 +76,8 @@ class EventContext(NamedTuple):
     has_bus: bool = False
     delays_ms: Mapping[tuple[int, int], set[float]] = MappingProxyType({})
     """The delays of each directed link, to which a jitter adds; 0 if it can have none."""
+    has_reorder: bool = False
+    """Whether the user sets `reorder` somewhere, so that a jitter cannot use that parameter."""
 
     @property
     def timing(self) -> LinkTiming:
@@ -138,7 +140,28 @@ def link_parameters(table: LinkFaultTable, pairs: Pairs, context: EventContext) 
             parameters[name.replace("_ms", "_ticks")] = float(ticks)
         else:
             parameters[name] = float(value)
+    if table.jitter_ms is not None and _draws_last_tick_apart(table, context):
+        ticks, parameters["reorder"] = _jitter_draws(table, pairs, context)
+        parameters["jitter_ticks"] = float(ticks)
     return parameters
+
+
+def _draws_last_tick_apart(table: LinkFaultTable | DelayTable, context: EventContext) -> bool:
+    return context.ready_ms is not None and not (context.has_reorder or sets_reorder(table))
+
+
+def sets_reorder(table: BaseModel) -> bool:
+    """Return whether a table sets the probability of reordering."""
+    return isinstance(table, LinkFaultTable) and table.reorder is not None
+
+
+def _jitter_draws(
+    table: LinkFaultTable | DelayTable, pairs: Pairs, context: EventContext
+) -> tuple[int, float]:
+    if not _draws_last_tick_apart(table, context):
+        return _jitter_ticks(table, pairs, context), 0.0
+    delays_ms = _delays_under_jitter(table, pairs, context)
+    return context.timing.jitter_draws(table.jitter_ms or 0.0, delays_ms)
 
 
 def _jitter_ticks(table: LinkFaultTable | DelayTable, pairs: Pairs, context: EventContext) -> int:
@@ -179,8 +202,10 @@ def jitter_shares(table: BaseModel, context: EventContext) -> Iterator[str]:
     if not isinstance(table, InitialLinkFaultTable | LinkFaultEventTable | DelayTable):
         return
     if table.jitter_ms:
-        delays_ms = _delays_under_jitter(table, table_pairs(table, context), context)
-        yield from context.timing.jitter_share_notes(table.jitter_ms, delays_ms)
+        pairs = table_pairs(table, context)
+        delays_ms = _delays_under_jitter(table, pairs, context)
+        draws = _jitter_draws(table, pairs, context)
+        yield from context.timing.jitter_share_notes(table.jitter_ms, delays_ms, draws)
 
 
 def initial_link_change(
