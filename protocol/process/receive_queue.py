@@ -49,7 +49,10 @@ class ReceiveQueue:
         self.get_calls = 0
         """Number of calls to `get` and `drain`."""
         self._arrived: SimpleQueue[Any] = SimpleQueue()
-        self.put = self._arrived.put
+        self.put: Callable[[Any], None] = self._arrived.put
+        """Enqueues every arrival. A tick loop in C wraps it to be woken (`bell.h`)."""
+        self.has_no_arrivals = self._arrived.empty
+        """Like `empty`, but a C function. It ignores the items that `get` has set aside."""
         self._kept: deque[Any] = deque()
         """Items that have passed the filter. They precede all later arrivals."""
         self._queries: deque[Any] = deque()
@@ -71,7 +74,7 @@ class ReceiveQueue:
                 self.dropped[origin] += 1
                 return
             self._pending[origin] += 1
-        self._arrived.put((origin, query, event))
+        self.put((origin, query, event))
 
     def __len__(self) -> int:
         return len(self._kept) + len(self._queries) + self._arrived.qsize()
