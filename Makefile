@@ -97,7 +97,7 @@ COMPARISONS := $(addprefix tests/, \
   plant_server/body/test_chain_in_c.py plant_server/body/test_native.py protocol/arithmetic)
 digest: .venv/dev
 	@# The comparisons would be skipped without the extensions.
-	$(BIN)/python -c "import decmesh.launch.native.loop_core, module_agent.firmware.board_core, \
+	$(BIN)/python -c "import plant_server.native.loop_core, module_agent.firmware.board_core, \
 	  plant_server.body.body_core, protocol.arithmetic.portable_core"
 	$(PYTEST) $(COMPARISONS)
 	$(BIN)/python -m protocol.checked_sources
@@ -111,7 +111,7 @@ site: .venv/dev
 .venv/bin/python:
 	$(PYTHON) -m venv .venv
 
-.venv/run: .venv/bin/python requirements.lock pyproject.toml $(wildcard module_agent/c/*.[ch] module_agent/mcu/c/*.[ch] plant_server/body/c/*.[ch] deploy/decmesh/launch/native/c/*.[ch] protocol/arithmetic/*.[ch])
+.venv/run: .venv/bin/python requirements.lock pyproject.toml $(wildcard module_agent/c/*.[ch] module_agent/mcu/c/*.[ch] plant_server/body/c/*.[ch] plant_server/native/c/*.[ch] protocol/arithmetic/*.[ch])
 	@echo "installing the libraries and compiling the C extensions"
 	@sed -n '/^setuptools==/,/#/p' requirements.lock > .venv/setuptools.lock
 	@$(INSTALL) --require-hashes -r .venv/setuptools.lock

@@ -1,9 +1,9 @@
 """In-process runs on the native tick loop, for tests whose subject is not the Python plant."""
 
-from decmesh.launch.native.block import Detail
 from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin, gc_disabled
 from module_agent.assembly import build_board
+from plant_server.native.block import Detail
 from plant_server.session.record import Outcome, TickRecord
 from protocol.robot.scenario import Scenario
 

@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from decmesh.launch.native.block import Block
 from decmesh.recording.trajectory import Trajectory
+from plant_server.native.block import Block
 from plant_server.session.record import TickRecord
 from plant_server.spool.spool import Spool
 from protocol.robot.scenario import ScenarioEvent

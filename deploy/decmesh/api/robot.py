@@ -16,7 +16,6 @@ from decmesh.api.in_process_run import InProcessRun
 from decmesh.api.result import Result
 from decmesh.api.scenario import Changes, EditableScenario, resolve, warn_at_call
 from decmesh.launch.emulation import check_emulation
-from decmesh.launch.native.block import Block, Detail
 from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin, gc_disabled
 from decmesh.launch.twin_reports import TwinReports
@@ -35,6 +34,7 @@ from decmesh.scenario.ticks import ResolutionError
 from decmesh.tabular.columns import Floats
 from module_agent.assembly import build_board
 from plant_server.body.stance import Stance
+from plant_server.native.block import Block, Detail
 from plant_server.session.control import schedule
 from plant_server.session.record import STOPPED, TickRecord
 from plant_server.session.remaining_commands import remaining_facts

@@ -13,7 +13,6 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from decmesh.launch.native.block import Detail
 from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin, gc_disabled
 from decmesh.launch.twin_reports import TwinReports
@@ -24,6 +23,7 @@ from module_agent.firmware.config import board_config
 from module_agent.firmware.enrolment import FinishedError
 from module_agent.firmware.firmware import Firmware
 from module_agent.process.watchdog import Watchdog
+from plant_server.native.block import Detail
 from plant_server.process.console import Console
 from plant_server.session.record import COMPLETE, STOPPED, TickRecord, last_line
 from plant_server.session.termination import exit_code

@@ -7,7 +7,6 @@ from typing import Any
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
-from decmesh.launch.native.block import Block
 from decmesh.recording.bus_history import BusColumns
 from decmesh.recording.chunk import NO_FRAME
 from decmesh.recording.election_traffic import ElectionTrafficBuilder
@@ -16,6 +15,7 @@ from decmesh.recording.support_motion import SupportState, support_motion
 from decmesh.recording.time_range import ALL_TICKS
 from decmesh.recording.vote_columns import VoteDetails, VoteTrafficBuilder
 from decmesh.tabular.columns import ColumnBuffer, Floats
+from plant_server.native.block import Block
 from plant_server.session.plant import Plant
 from plant_server.session.record import Outcome, TickRecord
 from protocol.robot.events import Event, SupportCommand

@@ -11,7 +11,6 @@ from typing import Any, Self
 import numpy as np
 from numpy.typing import NDArray
 
-from decmesh.launch.native.choice import loop_obstacle
 from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin, gc_disabled
 from decmesh.launch.twin_reports import TwinReports
@@ -33,6 +32,7 @@ from module_agent.assembly import SANDBOXED, CustomParts, build_board
 from module_agent.firmware.firmware import Firmware
 from plant_server.body.foot_state import FootState
 from plant_server.body.stance import FOOT_COLUMNS
+from plant_server.native.obstacle import loop_obstacle
 from plant_server.session.config import plant_config
 from plant_server.session.plant import Plant
 from plant_server.session.record import CUT_OFF, Outcome, TickRecord, UndrivenJoint

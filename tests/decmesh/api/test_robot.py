@@ -9,7 +9,7 @@ import pytest
 
 import decmesh
 from decmesh import packages
-from decmesh.launch.native.block import Block
+from plant_server.native.block import Block
 from plant_server.session.status import status
 from protocol.version import RELEASE
 from tests.decmesh import recordings

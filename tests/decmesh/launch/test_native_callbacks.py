@@ -14,7 +14,6 @@ from typing import Any
 import pytest
 
 import decmesh
-from decmesh.launch.native.block import Detail
 from decmesh.launch.native.choice import LOOP_AVAILABLE
 from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin
@@ -25,6 +24,7 @@ from decmesh.scenario.reading import WrittenScenario
 from module_agent.assembly import assemble, build_board
 from module_agent.backend import BACKEND_VARIABLE
 from module_agent.firmware.calling_board import CallingBoard
+from plant_server.native.block import Detail
 from protocol.robot.events import BoardFault
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.robot.states import FaultCode

@@ -17,8 +17,6 @@ import pytest
 from msgspec.structs import replace
 
 import decmesh
-from decmesh.launch.native import choice
-from decmesh.launch.native.block import Block, Detail
 from decmesh.launch.native.choice import LOOP_AVAILABLE, LOOP_VARIABLE, choose_loop
 from decmesh.launch.native.loop import BLOCK_STEPS_MAX, NativeLoop
 from decmesh.launch.twin import Twin, run_twin
@@ -28,6 +26,7 @@ from decmesh.scenario.load import load
 from module_agent.assembly import build_board
 from module_agent.backend import BACKEND_VARIABLE
 from plant_server.body.native import NativeBody
+from plant_server.native.block import Block, Detail
 from plant_server.session.record import CUT_OFF, TickRecord
 from protocol.robot.events import MotorFault, SensorFault
 from protocol.robot.scenario import Scenario
@@ -296,7 +295,7 @@ def test_the_choice_gives_its_reason(name: str, backend: str, reason: str) -> No
 
 
 def test_without_the_extension_python_runs_every_tick(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(choice, "LOOP_AVAILABLE", False)
+    monkeypatch.setattr("plant_server.native.obstacle.LOOP_AVAILABLE", False)
     twin = Twin(load("paper"), build_board)
     twin.tick()
     assert NativeLoop(twin).advance(100) is None
@@ -315,8 +314,8 @@ def test_check_names_the_loop(monkeypatch: pytest.MonkeyPatch) -> None:
 
 SANITIZED_RUN = """
 import importlib.util, sys
-import decmesh.launch.native as package
-spec = importlib.util.spec_from_file_location("decmesh.launch.native.loop_core", sys.argv[1])
+import plant_server.native as package
+spec = importlib.util.spec_from_file_location("plant_server.native.loop_core", sys.argv[1])
 package.loop_core = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
 from tests.decmesh.launch.test_native_loop import compare, random_scenario
 for seed in range(2000, 2012):
@@ -343,7 +342,7 @@ def test_the_sanitizers_find_no_error(tmp_path: Path) -> None:
         pytest.skip("the compiler has no shared AddressSanitizer library")
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
     extensions = {entry["name"]: entry for entry in project["tool"]["setuptools"]["ext-modules"]}
-    extension, library = extensions["decmesh.launch.native.loop_core"], tmp_path / "loop_core.so"
+    extension, library = extensions["plant_server.native.loop_core"], tmp_path / "loop_core.so"
     options = [*extension["extra-compile-args"], *SANITIZED, "-fno-lto", "-shared", "-fPIC"]
     options.append(f"-I{sysconfig.get_path('include')}")
     build = ["cc", *options, *extension["sources"], "-o", library, "-lm"]

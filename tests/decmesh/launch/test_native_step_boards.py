@@ -11,7 +11,6 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.launch.native.block import Block, Detail
 from decmesh.launch.native.choice import LOOP_AVAILABLE, LOOP_VARIABLE, choose_loop
 from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin, run_twin
@@ -23,6 +22,7 @@ from module_agent.step.board import StepBoard
 from module_agent.step.templates import write_template
 from plant_server.body.native import NativeBody
 from plant_server.bus.robot_bus import BusTick
+from plant_server.native.block import Block, Detail
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.frames import ProtocolError, Reason
 from tests.bench.callbacks import VARIANTS

@@ -7,7 +7,6 @@ from random import Random
 import pytest
 from msgspec.structs import replace
 
-from decmesh.launch.native.block import Detail
 from decmesh.launch.native.choice import LOOP_AVAILABLE
 from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin
@@ -17,6 +16,7 @@ from plant_server.body import step_memo
 from plant_server.body.biped_model import BipedModel
 from plant_server.body.mujoco_model import MujocoModel
 from plant_server.body.step_memo import memoised_steps
+from plant_server.native.block import Detail
 from tests.decmesh.launch.random_robots import random_scenario
 
 pytestmark = pytest.mark.skipif(not LOOP_AVAILABLE, reason="installed without a C compiler")

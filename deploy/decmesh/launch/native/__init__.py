@@ -1,1 +1,1 @@
-"""The native tick loop: the ticks of an in-process run between its events, in C."""
+"""Runs the ticks of an in-process run in the native tick loop, `plant_server.native`."""

@@ -12,29 +12,29 @@ The counters and rounds in the plant's `telemetry` omit the native ticks. Only t
 reads them, and it does not use this loop.
 """
 
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
-from decmesh.launch.native.block import Block, Detail, Stretch
-from decmesh.launch.native.bus_log import BusTickRow
-from decmesh.launch.native.choice import LOOP_AVAILABLE, loop_obstacle
 from decmesh.launch.native.open_tick import drop_open_tick
-from decmesh.launch.native.transfer import (
+from decmesh.launch.twin import Twin
+from module_agent.firmware.board_in_c import BoardInC
+from module_agent.firmware.firmware import Firmware
+from plant_server.body.native import NativeBody
+from plant_server.body.table import layout
+from plant_server.native.block import Block, Detail, Stretch
+from plant_server.native.bus_log import BusTickRow
+from plant_server.native.events import record_events
+from plant_server.native.obstacle import LOOP_AVAILABLE, loop_obstacle
+from plant_server.native.transfer import (
     cable_table,
     export_bus,
     export_plant,
     import_bus,
     import_plant,
 )
-from decmesh.launch.twin import Twin
-from module_agent.firmware.board_in_c import BoardInC
-from module_agent.firmware.firmware import Firmware
-from plant_server.body.native import NativeBody
-from plant_server.body.table import layout, unpack
-from protocol.robot.events import EnergyLoss, Event, Tipping
 from protocol.wire.frames import TorqueFrame, decode
 
 if LOOP_AVAILABLE:
-    from decmesh.launch.native import loop_core
+    from plant_server.native import loop_core
 if TYPE_CHECKING:
     from decmesh.launch.native.step_transfer import StepTransfer
 
@@ -42,21 +42,6 @@ BLOCK_STEPS_MAX = 8192
 """Ticks times joints times substeps in a block. This bounds its memory and its time, a few
 milliseconds, after which Python handles signals.
 """
-TIPPING_EVENT = -1
-
-
-class EventRow(NamedTuple):
-    """An impact with its energy in J, or `TIPPING_EVENT` with 1 if tipping begins."""
-
-    tick: int
-    joint: int
-    value: float
-
-    def event(self) -> Event:
-        """Convert the row."""
-        if self.joint == TIPPING_EVENT:
-            return Tipping(bool(self.value))
-        return EnergyLoss(self.joint, self.value)
 
 
 class NativeLoop:
@@ -149,7 +134,7 @@ class NativeLoop:
         body.store()
         is_open = import_plant(plant, tables)
         block.extend(stretch)
-        self._record_events(block, first_tick, unpack(EventRow, stretch.events))
+        record_events(plant, block, first_tick, stretch.events)
         if is_open:
             plant.update_joint_modes(stretch.latest)
         return is_open
@@ -177,19 +162,9 @@ class NativeLoop:
             import_bus(plant.bus, bus, len(stretch.bus_ticks) // layout(BusTickRow).size)
         plant.latest = [decode(TorqueFrame, frame) if frame else None for frame in stretch.latest]
         block.extend(stretch)
-        self._record_events(block, first_tick, unpack(EventRow, stretch.events))
+        record_events(plant, block, first_tick, stretch.events)
         if is_open:
             self._twin.collect_failures()
         if is_open and self._twin.interruption is None:
             plant.update_joint_modes(stretch.latest)
         return is_open
-
-    def _record_events(self, block: Block, first_tick: int, rows: list[EventRow]) -> None:
-        """Record the events of the closed ticks. Those of the next tick stay with the plant."""
-        plant = self._plant
-        events = [(first_tick, event) for event in plant.events]
-        events += [(row.tick, row.event()) for row in rows]
-        plant.events = [event for tick, event in events if tick == plant.tick]
-        closed = [(tick, event) for tick, event in events if tick < plant.tick]
-        plant.record_events(closed)
-        block.events += closed

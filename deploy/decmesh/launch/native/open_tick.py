@@ -1,8 +1,8 @@
 """Removal of an interrupted tick from a block of the native loop."""
 
-from decmesh.launch.native.block import Block
 from plant_server.body.foot_state import FootState
 from plant_server.body.stance import STANCE_COLUMNS
+from plant_server.native.block import Block
 from protocol.wire.frames import TorqueFrame
 
 NUMBER_BYTES = 8

@@ -4,13 +4,13 @@ from collections.abc import Iterator
 from struct import Struct
 from typing import NamedTuple
 
-from decmesh.launch.native.transfer import fragment_table
 from decmesh.launch.native.user_frames import FRAME_ROW, frame_row
 from plant_server.body.table import pack, unpack
 from plant_server.bus.broadcast import Arrival
 from plant_server.bus.robot_bus import BusRules, LineState, LinkTally, tally_values
 from plant_server.bus.scheduler import BROADCAST, ArbiterState, BusFrame
 from plant_server.bus.user_bus import PendingFrame, UserBus, UserBusState, line_settings
+from plant_server.native.transfer import fragment_table
 from protocol.robot.structure import NEIGHBOURS_MAX
 from protocol.wire.user_frames import UserFrame
 

@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 from functools import partial
 
-from decmesh.launch.native.block import Block
 from decmesh.recording.replay.replayed_tick import Link, LinkDraw, ReplayedTick
 from decmesh.recording.sent_fields import RECEIPTS, unchecked_fields
 from plant_server.bus.robot_bus import BusTick
+from plant_server.native.block import Block
 from plant_server.session.roster import Roster
 
 Masks = list[list[int] | None]

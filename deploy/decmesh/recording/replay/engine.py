@@ -12,7 +12,6 @@ from contextlib import redirect_stdout
 from io import TextIOBase
 from typing import Any, assert_never
 
-from decmesh.launch.native.block import Detail
 from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin
 from decmesh.recording.replay.blocks import ReplayedBlock
@@ -28,6 +27,7 @@ from module_agent.firmware.firmware import Firmware
 from module_agent.firmware.links.link_model import FrameDelivery, LinkModel
 from module_agent.firmware.overrun import OverrunRule
 from module_agent.step.board import StepBoard
+from plant_server.native.block import Detail
 from plant_server.session.record import TickRecord
 from protocol.robot.events import (
     Admission,

@@ -6,11 +6,11 @@ from itertools import repeat
 from struct import Struct
 from typing import NamedTuple
 
-from decmesh.launch.native.bus_log import BusLog
 from plant_server.body.foot_state import FootState
 from plant_server.body.stance import STANCE_COLUMNS, Stance
 from plant_server.body.table import layout, unpack
 from plant_server.bus.links import BusLayout
+from plant_server.native.bus_log import BusLog
 from plant_server.session.record import TickRecord
 from protocol.robot.events import Event
 

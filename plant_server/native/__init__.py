@@ -1,0 +1,1 @@
+"""The native tick loop: the ticks of the plant between its events, in C."""

@@ -1,0 +1,34 @@
+"""The events that the native loop detects: impacts and tipping."""
+
+from typing import NamedTuple
+
+from plant_server.body.table import unpack
+from plant_server.native.block import Block
+from plant_server.session.plant import Plant
+from protocol.robot.events import EnergyLoss, Event, Tipping
+
+TIPPING_EVENT = -1
+
+
+class EventRow(NamedTuple):
+    """An impact with its energy in J, or `TIPPING_EVENT` with 1 if tipping begins."""
+
+    tick: int
+    joint: int
+    value: float
+
+    def event(self) -> Event:
+        """Convert the row."""
+        if self.joint == TIPPING_EVENT:
+            return Tipping(bool(self.value))
+        return EnergyLoss(self.joint, self.value)
+
+
+def record_events(plant: Plant, block: Block, first_tick: int, rows: bytes) -> None:
+    """Record the events of the closed ticks. Those of the next tick stay with the plant."""
+    events = [(first_tick, event) for event in plant.events]
+    events += [(row.tick, row.event()) for row in unpack(EventRow, rows)]
+    plant.events = [event for tick, event in events if tick == plant.tick]
+    closed = [(tick, event) for tick, event in events if tick < plant.tick]
+    plant.record_events(closed)
+    block.events += closed
