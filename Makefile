@@ -59,7 +59,7 @@ lint: .venv/dev
 	$(BIN)/mypy
 
 # Everything but hal_*.c is portable C11: implement hal.h to run it elsewhere.
-BOARD := $(filter-out %/python.c %/python_cycle.c $(wildcard module_agent/c/hal_*.c),$(wildcard module_agent/c/*.c)) \
+BOARD := $(filter-out $(wildcard module_agent/c/python*.c module_agent/c/hal_*.c),$(wildcard module_agent/c/*.c)) \
   module_agent/c/hal_file.c module_agent/c/hal_zenoh.c
 BOARD_OUT ?= build/board
 SYSTEM := $(if $(filter Darwin,$(shell uname)),ZENOH_MACOS,ZENOH_LINUX)
@@ -94,6 +94,7 @@ COMPARISONS := $(addprefix tests/, \
   decmesh/launch/test_native_step_boards.py \
   module_agent/firmware/failsafe/test_backends.py module_agent/firmware/realtime/test_cycle_in_c.py \
   module_agent/firmware/test_board_in_c.py module_agent/firmware/test_spare_links_in_c.py \
+  module_agent/process/test_native_ticks.py \
   plant_server/body/test_chain_in_c.py plant_server/body/test_native.py protocol/arithmetic)
 digest: .venv/dev
 	@# The comparisons would be skipped without the extensions.
@@ -111,7 +112,7 @@ site: .venv/dev
 .venv/bin/python:
 	$(PYTHON) -m venv .venv
 
-.venv/run: .venv/bin/python requirements.lock pyproject.toml $(wildcard module_agent/c/*.[ch] module_agent/mcu/c/*.[ch] plant_server/body/c/*.[ch] plant_server/native/c/*.[ch] protocol/arithmetic/*.[ch])
+.venv/run: .venv/bin/python requirements.lock pyproject.toml $(wildcard module_agent/c/*.[ch] module_agent/mcu/c/*.[ch] plant_server/body/c/*.[ch] plant_server/native/c/*.[ch] protocol/*/*.[ch])
 	@echo "installing the libraries and compiling the C extensions"
 	@sed -n '/^setuptools==/,/#/p' requirements.lock > .venv/setuptools.lock
 	@$(INSTALL) --require-hashes -r .venv/setuptools.lock

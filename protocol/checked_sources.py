@@ -21,7 +21,14 @@ DELETED = "deleted"
 """The checksum of a file that only the digest has."""
 
 SHARED = ("protocol/arithmetic/", "protocol/robot/", "protocol/wire/")
-BOARD = ("module_agent/assembly.py", "module_agent/firmware/", *SHARED)
+BOARD = (
+    "module_agent/assembly.py",
+    "module_agent/firmware/",
+    "module_agent/process/lockstep.py",
+    "module_agent/process/membership.py",
+    "module_agent/process/network.py",
+    *SHARED,
+)
 """The sources of the C board. Each path starts at its package, and a folder ends with a slash."""
 PLANT = (
     "decmesh/launch/twin.py",

@@ -5,6 +5,7 @@
 #include "board.h"
 #include "python_callbacks.h"
 #include "python_cycle.h"
+#include "python_lockstep.h"
 #include "relay.h"
 
 typedef struct {
@@ -224,7 +225,7 @@ static struct PyModuleDef MODULE = {PyModuleDef_HEAD_INIT, .m_name = "board_core
 PyMODINIT_FUNC PyInit_board_core(void) {
     PyObject *module = PyModule_Create(&MODULE), *type = PyType_FromSpec(&CORE);
     if (module != NULL && type != NULL && PyModule_AddObjectRef(module, "Core", type) == 0 &&
-        add_cycle(module) == 0) {
+        add_cycle(module) == 0 && add_tick_server(module) == 0) {
         Py_DECREF(type);
         return module;
     }

@@ -42,6 +42,24 @@ class CycleCore:
     def flush(self) -> bytes | None: ...
     def link_state(self, link: int, /) -> tuple[int, bool]: ...
 
+class TickServer:
+    open_tick: int | None
+
+    def enqueue(self, put: Callable[[_Item], None], item: _Item, /) -> None: ...
+    def buffer_frame(self, frames: dict[_Item, int], sample: _Item, /) -> int: ...
+    def serve(
+        self,
+        capsule: object,
+        ticks: int,
+        deadline_ns: int,
+        queue: tuple[Callable[[], bool], Callable[[], object]],
+        buffers: tuple[dict[_Item, int], ...],
+        puts: tuple[Callable[[bytes], None], ...],
+        stamps: list[tuple[int, ...]],
+        sent: list[tuple[bytes, ...]],
+        /,
+    ) -> tuple[object, tuple[int, int] | None]: ...
+
 def append_with_time(
     append: Callable[[tuple[int, _Item]], None], clock: Callable[[], int], item: _Item, /
 ) -> None: ...

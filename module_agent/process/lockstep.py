@@ -2,7 +2,7 @@
 
 Zenoh's threads only enqueue incoming data, and the main thread does all the processing. It waits
 for enrolment, then in each tick for the observation and for the neighbours' frames of the previous
-tick, and then runs the tick.
+tick, and then runs the tick. The built-in C board runs its ordinary ticks in C (`native_ticks`).
 """
 
 import time
@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NoReturn
 import zenoh
 
 from module_agent.assembly import build_board
+from module_agent.firmware.board_in_c import BoardInC
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import FinishedError
 from module_agent.firmware.firmware import Firmware, RepeatedObservationError, ReplacedError
@@ -19,6 +20,7 @@ from module_agent.firmware.stalls import Stalls
 from module_agent.firmware.timing import BoardTiming
 from module_agent.process.log_display import LogDisplay
 from module_agent.process.membership import LOG_AFTER_S, REQUEST_INTERVAL_S, Membership
+from module_agent.process.native_ticks import ARRIVAL_FIELDS, run_block
 from module_agent.process.network import BoardNetwork, LockstepInbox
 from module_agent.process.watchdog import Watchdog
 from protocol.process.exit_codes import ExitCode
@@ -137,7 +139,41 @@ class BoardLockstepLoop:
     def _loop(self) -> NoReturn:
         while True:
             self._iterations += 1
+            self.advance()
+
+    def advance(self) -> None:
+        """Run a block of ordinary ticks in C if possible, and otherwise handle the next event."""
+        board = self.membership.board
+        if type(board) is not BoardInC or not self._can_run_block() or self._run_block(board):
             self.process_next()
+        else:
+            self._continue_tick()
+
+    def _can_run_block(self) -> bool:
+        is_between_ticks = self.membership.last is not None and self.pending_tick is None
+        inbox = self.inbox
+        return inbox.server is not None and is_between_ticks and not inbox.events.is_behind()
+
+    def _run_block(self, board: BoardInC) -> bool:
+        """Run ticks in C and record them as `_tick` does. Return whether an event is left over."""
+        membership, timing = self.membership, self.timing
+        ticks = max(1, timing.ticks_max - len(timing.ticks))
+        block = run_block(
+            board, self.inbox, membership.network, ticks=ticks, deadline_s=self._next_check_s
+        )
+        for actuation in block.last_sent:
+            membership.keep(actuation)
+        for stamp in block.stamps:
+            if len(stamp) == ARRIVAL_FIELDS:
+                timing.arrived(*stamp)
+                continue
+            if timing.ticked(*stamp):
+                self._report_timing()
+            membership.waiting_since_s = stamp[-1] * 1e-9
+        if block.open_tick is not None:
+            self.pending_tick, self._started_ns = block.open_tick
+            self.stalls.begin(self.pending_tick, self._started_ns * 1e-9)
+        return block.has_item_left
 
     def process_next(self) -> None:
         """Handle the next event, if any, and run the pending tick once its frames are complete."""
@@ -151,6 +187,10 @@ class BoardLockstepLoop:
                 self.membership.handle(event)
             else:
                 self._observe(event.payload.to_bytes())
+        self._continue_tick()
+
+    def _continue_tick(self) -> None:
+        """Deliver link frames, run the pending tick if they are complete, and do due checks."""
         board = self.membership.board
         unplugged = self.membership.unplugged
         if unplugged:  # The neighbours keep sending, which must not count as a flood.
@@ -256,4 +296,7 @@ class BoardLockstepLoop:
     def _report_stuck(self, where: str) -> None:
         # A halted chip is not stuck, a running one cannot hang, and a host library times out.
         if self._gdb is None and not self.membership.config.has_only_c_code:
-            self.membership.report_stuck(where, self.pending_tick)
+            server, tick = self.inbox.server, self.pending_tick
+            if tick is None and server is not None:
+                tick = server.open_tick
+            self.membership.report_stuck(where, tick)

@@ -161,6 +161,10 @@ class Membership:
             if self.by_hand:
                 self.log(f"admitted and running (incarnation {self.board.incarnation})")
 
+    def keep(self, actuation: Actuation) -> None:
+        """Keep the output of a tick after the first, which is already sent, for retransmission."""
+        self._previous, self.last = self.last, actuation
+
     def retransmit(self) -> None:
         """Retransmit the last output for peers that have reconnected. Duplicates are harmless."""
         if self.last is not None:

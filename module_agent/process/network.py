@@ -10,7 +10,8 @@ import os
 import time
 from collections import defaultdict
 from collections.abc import Callable, Sequence
-from typing import Any, Protocol
+from functools import partial
+from typing import TYPE_CHECKING, Any, Protocol
 
 import zenoh
 
@@ -28,6 +29,9 @@ from protocol.wire import keys
 from protocol.wire.frames import Report, encode, reports_of
 from protocol.wire.log import Log
 from protocol.wire.timing import Timing
+
+if TYPE_CHECKING:
+    from module_agent.firmware.board_core import TickServer
 
 END, PLANT, REPLY, MATCHING, UNPLUG = range(5)
 Event = tuple[int, Any]
@@ -58,19 +62,26 @@ BACKLOG_MAX = 256
 
 
 class LockstepInbox:
-    """An inbox in which observations wake the loop, but link frames do not."""
+    """An inbox in which observations wake the loop, but link frames do not.
 
-    def __init__(self, links: int) -> None:
+    With a `server`, which runs ticks in C, a link frame wakes it if it waits for that link.
+    """
+
+    def __init__(self, links: int, server: "TickServer | None" = None) -> None:
+        self.server = server
         self.events = ReceiveQueue(lambda _sample: 0, backlog_max=BACKLOG_MAX)
         """Observations as bare samples, and all other events as `Event` tuples."""
+        if server is not None:
+            self.events.put = partial(server.enqueue, self.events.put)
         self.is_current_frame: Callable[[bytes], bool] = lambda _payload: False
         """Predicate for the link frames that the board may still need."""
         self.on_dropped: Callable[[int, int], None] = lambda _link, _count: None
         """Called with a link and the number of its frames that were dropped."""
-        self._frames = [
-            (link, defaultdict[zenoh.Sample, int](time.monotonic_ns)) for link in range(links)
-        ]
+        self.buffers = tuple(
+            defaultdict[zenoh.Sample, int](time.monotonic_ns) for _ in range(links)
+        )
         """Each link's frames and arrival times. They are not needed before an observation."""
+        self._frames = [*enumerate(self.buffers)]
 
     def observation_handler(self) -> "zenoh.handlers.Callback[zenoh.Sample]":
         """Return the callback that enqueues observations."""
@@ -78,8 +89,9 @@ class LockstepInbox:
 
     def frame_handler(self, link: int) -> "zenoh.handlers.Callback[zenoh.Sample]":
         """Return the callback that stores one neighbour's frames with their arrival times."""
-        _, frames = self._frames[link]
-        return zenoh.handlers.Callback(frames.__getitem__, indirect=False)
+        frames, server = self.buffers[link], self.server
+        store = frames.__getitem__ if server is None else partial(server.buffer_frame, frames)
+        return zenoh.handlers.Callback(store, indirect=False)
 
     def deliver(self, board: Firmware, timing: BoardTiming) -> None:
         """Pass the buffered link frames to the board, and their arrival times to `timing`."""
@@ -206,6 +218,11 @@ class BoardNetwork:
         for payload in actuation.faults:
             self._fault.put(payload)  # Before the torque, so that the tick is still open.
         self._torque.put(actuation.torque)
+
+    @property
+    def tick_puts(self) -> tuple[Callable[[bytes], None], ...]:
+        """The functions that `send` calls in a tick without faults: per link, then the torque's."""
+        return (*(put for _, put in self._puts), self._torque.put)
 
     def send_to_neighbours(self, payloads: Sequence[bytes]) -> None:
         """Send each neighbour its link frame."""

@@ -13,6 +13,7 @@ from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import EnrolmentTimeoutError, FinishedError
 from module_agent.process.datagram_sessions import DatagramSessions
 from module_agent.process.lockstep import BoardLockstepLoop
+from module_agent.process.native_ticks import tick_server
 from module_agent.process.network import BoardNetwork, LockstepInbox, new_boot
 from module_agent.process.realtime import BoardRealtimeLoop, RealtimeInbox
 from protocol.edits import print_edit_note
@@ -127,7 +128,7 @@ def _attach_loop(
 ) -> BoardLockstepLoop | BoardRealtimeLoop:
     """Attach the board's loop to a new session, and create the loop if there is none yet."""
     if config.cadence is None:
-        inbox = LockstepInbox(len(config.neighbours))
+        inbox = LockstepInbox(len(config.neighbours), tick_server(config))
         with restarted_when_stuck():
             network = BoardNetwork(session, inbox, config, rig=rig.name, boot=boot)
         if isinstance(loop, BoardLockstepLoop):

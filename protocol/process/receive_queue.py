@@ -53,6 +53,8 @@ class ReceiveQueue:
         """Enqueues every arrival. A tick loop in C wraps it to be woken (`bell.h`)."""
         self.has_no_arrivals = self._arrived.empty
         """Like `empty`, but a C function. It ignores the items that `get` has set aside."""
+        self.take_arrival = self._arrived.get_nowait
+        """A C function that returns the next arrival as it is. Check `is_behind` first."""
         self._kept: deque[Any] = deque()
         """Items that have passed the filter. They precede all later arrivals."""
         self._queries: deque[Any] = deque()
@@ -82,6 +84,14 @@ class ReceiveQueue:
     def empty(self) -> bool:
         """Return whether the queue is empty."""
         return not len(self)
+
+    def is_behind(self) -> bool:
+        """Return whether items are set aside, or so many have arrived that `get` filters them."""
+        return bool(self._kept or self._queries) or self._arrived.qsize() > self.backlog_max
+
+    def put_back(self, arrival: Any) -> None:
+        """Return an item from `take_arrival` to the front of the queue."""
+        self._kept.appendleft(arrival)
 
     def open_tick(self) -> None:
         """Limit queries to one, plus any served while the queue is idle, until `close_tick`."""

@@ -19,6 +19,7 @@ EXCLUDED_SOURCES = (
     "hal_zenoh_pico.c",
     "python.c",
     "python_cycle.c",
+    "python_lockstep.c",
 )
 STRICT = ("-std=c11", "-pedantic", "-Wall", "-Wextra", "-Wshadow", "-Wconversion", "-Werror")
 SANITIZED = ("-O0", "-g", "-fsanitize=address,undefined", "-fno-sanitize-recover=all")

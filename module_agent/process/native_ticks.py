@@ -1,0 +1,81 @@
+"""Runs a board's ordinary lockstep ticks in C (`module_agent/c/python_lockstep.c`).
+
+A tick is ordinary if the next item in the queue is its observation, and nothing else is enqueued
+while it waits for link frames. One call runs a block of such ticks, until the next timing report
+or periodic check is due. Everything else goes to `BoardLockstepLoop.process_next`, the reference:
+
+1. Any other item returns to the front of the queue, uncounted.
+2. A tick that still lacks a link frame stays open, and becomes the pending tick.
+"""
+
+import os
+from queue import Empty
+from typing import TYPE_CHECKING, NamedTuple
+
+from module_agent.backend import choose_backend, has_python_parts
+from module_agent.firmware.board_in_c import BoardInC
+from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.firmware import Actuation
+from module_agent.process.network import BoardNetwork, LockstepInbox
+from protocol.edits import LOOP_VARIABLE
+
+if TYPE_CHECKING:
+    from module_agent.firmware.board_core import TickServer
+
+ARRIVAL_FIELDS = 3
+"""Length of a stamp for `BoardTiming.arrived`. The others are for `BoardTiming.ticked`."""
+
+
+class Block(NamedTuple):
+    """The outcome of one call."""
+
+    stamps: list[tuple[int, ...]]
+    """The arguments of `BoardTiming.arrived` and `BoardTiming.ticked`, in order."""
+    last_sent: list[Actuation]
+    """The output of the last two ticks at most, for retransmission."""
+    open_tick: tuple[int, int] | None
+    """A tick that waits for link frames, and the time at which its observation was read."""
+    has_item_left: bool
+    """Whether the block ended at an item that only Python handles."""
+
+
+def tick_server(config: BoardConfig) -> "TickServer | None":
+    """Return a server if the board is the built-in C board without custom parts, else None."""
+    is_custom = has_python_parts(config) or config.step is not None or config.mcu is not None
+    if is_custom or os.environ.get(LOOP_VARIABLE) == "python":
+        return None
+    if choose_backend(config).backend != "C":
+        return None
+    from module_agent.firmware.board_core import TickServer  # noqa: PLC0415 - it needs the C extension
+
+    return TickServer()
+
+
+def run_block(
+    board: BoardInC, inbox: LockstepInbox, network: BoardNetwork, *, ticks: int, deadline_s: float
+) -> Block:
+    """Run up to `ticks` ticks, and wait no longer than until `deadline_s` on the monotonic clock.
+
+    The board must have run its first tick and have no pending one.
+    """
+    assert inbox.server is not None
+    events = inbox.events
+    stamps: list[tuple[int, ...]] = []
+    sent: list[tuple[bytes, ...]] = []
+    try:
+        item, open_tick = inbox.server.serve(
+            board.capsule,
+            ticks,
+            round(deadline_s * 1e9),
+            (events.has_no_arrivals, events.take_arrival),
+            inbox.buffers,
+            network.tick_puts,
+            stamps,
+            sent,
+        )
+    except Empty:  # The watchdog has filtered the backlog between the check and the removal.
+        item = open_tick = None
+    if item is not None:
+        events.put_back(item)
+    last_sent = [Actuation(payloads[-1], payloads[:-1]) for payloads in sent[-2:]]
+    return Block(stamps, last_sent, open_tick, has_item_left=item is not None)
