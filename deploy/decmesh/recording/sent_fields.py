@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from itertools import repeat
 from types import GenericAlias
-from typing import Any, Literal, get_type_hints
+from typing import Annotated, Any, Literal, get_type_hints
 
 import msgspec
 
@@ -26,27 +26,40 @@ from protocol.wire.frames import (
     is_long,
     is_sealed,
 )
+from protocol.wire.user_frames import SENT_MAX, UserFrame
 
 SentFields = tuple[Any, ...]
 STATE, COUNTER, COUNTED, RECEIPTS = map(
     TorqueFrame._fields.index, ("state", "counter", "counted", "links")
 )
+USER_FRAMES = TorqueFrame._fields.index("frames")
 _HEAD = VERSION, KINDS[TorqueFrame]
 _pack = msgspec.msgpack.Encoder().encode
 _unpack = msgspec.msgpack.Decoder().decode
 
 
-def _plain_decoder() -> Any:
-    """Return a decoder that accepts only the valid torque frames without any optional field."""
+def _direct_decoder(length: int, last_type: Any = None) -> Any:
+    """Return a decoder of valid torque frames with so many fields, and receipts without a size.
+
+    If the last field is optional, `last_type` must exclude its unused value.
+    """
     receipt = [*get_type_hints(LinkUse, include_extras=True).values()][:-1]
-    fields = [*get_type_hints(TorqueFrame, include_extras=True).values()][:TORQUE_REQUIRED]
+    fields = [*get_type_hints(TorqueFrame, include_extras=True).values()][:length]
     fields[STATE] = Literal[*map(int, ON_WIRE)]
     fields[RECEIPTS] = GenericAlias(tuple, (GenericAlias(tuple, (*receipt,)), ...))
+    fields[-1] = last_type or fields[-1]
     head = [Literal[number] for number in _HEAD]
-    return msgspec.msgpack.Decoder(GenericAlias(tuple, (*head, GenericAlias(tuple, (*fields,)))))
+    frame = GenericAlias(tuple, (*head, GenericAlias(tuple, (*fields,))))
+    return msgspec.msgpack.Decoder(frame).decode
 
 
-_decode_plain = _plain_decoder().decode
+_SomeFrames = Annotated[tuple[UserFrame, ...], msgspec.Meta(min_length=1, max_length=SENT_MAX)]
+_DIRECT_DECODERS = (
+    _direct_decoder(TORQUE_REQUIRED),
+    _direct_decoder(USER_FRAMES + 1, _SomeFrames),
+    _direct_decoder(TorqueFrame._fields.index("silent") + 1, Literal[1]),
+)
+"""For a built-in board, and for a step board with and without user frames."""
 
 
 def unchecked_fields(payloads: Iterable[bytes]) -> list[list[Any]]:
@@ -58,13 +71,12 @@ def sent_fields(payload: bytes) -> SentFields | None:
     """Decode a torque frame; None if it is empty. Raises `ProtocolError`."""
     if not payload:
         return None
-    if is_sealed(payload):
+    for decode_directly in _DIRECT_DECODERS if is_sealed(payload) else ():
         try:
-            fields: SentFields = _decode_plain(payload[:-CRC_BYTES])[-1]
+            fields: SentFields = decode_directly(payload[:-CRC_BYTES])[-1]
         except (msgspec.DecodeError, UnicodeDecodeError):
-            pass
-        else:
-            return fields
+            continue
+        return fields
     frame = decode(TorqueFrame, payload)
     fields = frame.sent_fields()
     receipts = [receipt if receipt.sent_bytes else receipt[:-1] for receipt in frame.links]
@@ -72,10 +84,10 @@ def sent_fields(payload: bytes) -> SentFields | None:
 
 
 def all_sent_fields(payloads: Sequence[bytes]) -> list[SentFields | None]:
-    """Apply `sent_fields` to many frames. This is faster if all are valid and plain."""
-    if are_sealed(payloads):
+    """Apply `sent_fields` to many frames. This is faster if all are valid and of one form."""
+    for decode_directly in _DIRECT_DECODERS if are_sealed(payloads) else ():
         with suppress(msgspec.DecodeError, UnicodeDecodeError):
-            return [fields for _, _, fields in map(_decode_plain, bodies(payloads))]
+            return [fields for _, _, fields in map(decode_directly, bodies(payloads))]
     return [*map(sent_fields, payloads)]
 
 
