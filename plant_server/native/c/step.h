@@ -3,7 +3,8 @@
  * `step_broadcast.c` broadcast.py.
  *
  * The libraries stay in their own processes. If a reply is not an ordinary one, the tick is undone,
- * and Python runs it with the replies that have been read. */
+ * and Python runs it with the replies that have been read. A replay has recorded outputs instead
+ * of libraries (`step_replay.c`). */
 #pragma once
 
 #include "loop.h"
@@ -24,7 +25,7 @@ typedef struct { /* `FRAME_ROW`; unused data bytes are 0 */
 typedef struct { /* `StepRules` */
   int64_t run_id, message_kind, identifier_max, bytes_max, ready_ns, has_bus;
   double no_estimate;
-  int64_t neighbour_timeout_ticks, by_identifier, broadcasts;
+  int64_t neighbour_timeout_ticks, by_identifier, broadcasts, order_tag, is_replay;
 } step_rules_t;
 
 typedef struct { /* `BoardRow` */
@@ -88,9 +89,19 @@ typedef struct { /* `TALLY_ROW` */
   int64_t number, sent, delivered, late, dropped, delay_ns, delay_ns_max, gap_ticks, gap_ticks_max;
 } tally_t;
 
+typedef struct { /* `DrawRow` */
+  int64_t drawn, corrupt, cut, copies, late_ticks[2];
+} draw_row_t;
+
+typedef struct { /* a frame that a broadcast passes on, after so many of the tick's arrivals */
+  size_t arrivals_before;
+  decmesh_frame frame;
+} passed_t;
+
 typedef struct { /* `UserFrameReceiver` */
   step_link_t state;
   uint64_t heard_mask;
+  draw_row_t worst_draw; /* `worst_delivery` */
   size_t count, capacity;
   flight_t *flights; /* Copies that are due in the same tick are in the order of delivery. */
 } receiver_t;
@@ -110,6 +121,8 @@ typedef struct { /* the reply of `runner.c`, without text */
 typedef struct { /* the working memory of one board */
   receiver_t receivers[NEIGHBOURS_MAX];
   receiver_t before[NEIGHBOURS_MAX]; /* at the start of the tick */
+  readings_t readings;               /* as measured; the request has them in single precision */
+  roll_reading_t roll;
   request_t request;
   reply_t reply;
   bool is_requested;
@@ -120,6 +133,8 @@ typedef struct { /* the working memory of one board */
   passages_t held;                      /* its broadcast frames that have not left the bus */
   int64_t was_in_burst[NEIGHBOURS_MAX]; /* its outgoing cables, at the start of the tick */
   int64_t excess;                       /* broadcast frames that did not fit its inbox in it */
+  size_t passed_count;                  /* in this tick; only the first ones are kept */
+  passed_t passed[DECMESH_RECEIVED_MAX];
 } station_t;
 
 struct steps {
@@ -140,6 +155,7 @@ struct steps {
   bus_arrival_t *arrivals;               /* for the next tick, in the order of their arrival */
   bus_cable_t (*cables)[NEIGHBOURS_MAX]; /* by sender; only with broadcast */
   passages_t late;                       /* the broadcast frames that cables have delayed */
+  const char *recorded, *recorded_end;   /* the outputs that a replay has yet to use */
   char *sensors_before;
   double deadline_s;
   bool is_undone; /* Python must run the next tick. */
@@ -185,6 +201,15 @@ void undo_broadcast(loop_t *loop);
 /* Send every request and read every reply; return whether all are complete, without text. */
 bool exchange_with_libraries(loop_t *loop);
 double monotonic_s(void);
+
+/* Take each board's reply from the recorded outputs; return whether there were enough. */
+bool take_recorded_outputs(loop_t *loop);
+/* Log a board's observation, and its messages and draws of this tick, for `Detail.FRAMES`. */
+void log_user_observation(loop_t *loop, int board);
+void log_user_links(loop_t *loop, int board);
+/* Append the checksum and return the size. A long frame starts with the long form of an array. */
+size_t seal_frame(writer_t *to);
+void write_frame_head(writer_t *to, int64_t kind, uint32_t fields, const torque_frame_t *torque);
 
 static inline int link_count(const loop_t *loop, int64_t board) {
   int count = 0;

@@ -16,16 +16,17 @@ static void copy_sensors(loop_t *loop, bool restore) {
 }
 
 static void read_sensors(loop_t *loop, int board) {
-  decmesh_readings *readings = &loop->steps->stations[board].request.inputs.readings;
+  station_t *station = &loop->steps->stations[board];
+  decmesh_readings *readings = &station->request.inputs.readings;
   roll_reading_t roll = {0};
-  readings_t measured =
-      sensors_read(&loop->sensors, loop->body, board, loop->progress->tick, &roll);
-  loop->steps->stations[board].request.roll = (decmesh_roll){(float)roll.rad, (float)roll.rad_s};
+  station->readings = sensors_read(&loop->sensors, loop->body, board, loop->progress->tick, &roll);
+  station->roll = roll;
+  station->request.roll = (decmesh_roll){(float)roll.rad, (float)roll.rad_s};
   double wide[READINGS_NUMBERS];
   float narrow[READINGS_NUMBERS];
   _Static_assert(sizeof narrow == sizeof *readings - offsetof(decmesh_readings, joint_rad),
                  "a step board gets every reading");
-  memcpy(wide, &measured, sizeof wide);
+  memcpy(wide, &station->readings, sizeof wide);
   for (int i = 0; i < READINGS_NUMBERS; i++)
     narrow[i] = (float)wide[i];
   memcpy((char *)readings + offsetof(decmesh_readings, joint_rad), narrow, sizeof narrow);
@@ -126,7 +127,7 @@ static bool call_libraries(loop_t *loop) {
     if (is_present(loop, i))
       read_sensors(loop, i);
   }
-  if (!exchange_with_libraries(loop))
+  if (!(loop->steps->rules->is_replay ? take_recorded_outputs : exchange_with_libraries)(loop))
     return false;
   for (int i = 0; i < loop->size; i++) {
     if (runs_library(loop, i) && !is_valid(loop, i))
@@ -158,12 +159,15 @@ bool step_user_boards(loop_t *loop) {
     log_append(&loop->logs[TORQUE_FRAME_LOG], torque, sizeof *torque);
     if (loop->detail != NUMBERS)
       log_user_torque(loop, i, &loop->logs[ANSWER_LOG]);
+    if (loop->detail == FRAMES) {
+      log_user_observation(loop, i);
+      log_user_links(loop, i);
+    }
   }
   return true;
 }
 
-/* Append the checksum and return the size. A long frame starts with the long form of an array. */
-static size_t seal(writer_t *to) {
+size_t seal_frame(writer_t *to) {
   static const uint8_t LONG_HEADER[] = {0xDC, 0x00, 0x03};
   if (to->size + CRC_BYTES > FRAME_BYTES_MAX) {
     memmove(to->bytes + sizeof LONG_HEADER, to->bytes + 1, to->size - 1);
@@ -173,7 +177,7 @@ static size_t seal(writer_t *to) {
   return write_crc32(to);
 }
 
-static void write_head(writer_t *to, int64_t kind, uint32_t fields, const torque_frame_t *torque) {
+void write_frame_head(writer_t *to, int64_t kind, uint32_t fields, const torque_frame_t *torque) {
   write_array(to, 3);
   write_int(to, WIRE_VERSION);
   write_int(to, kind);
@@ -194,14 +198,29 @@ static void write_user_frames(writer_t *to, const steps_t *steps, const station_
   }
 }
 
-/* Return the checksum of the `UserFrames` message to one neighbour. */
+/* Write the `UserFrames` message to one neighbour, and return its size. */
+static size_t write_message(writer_t *to, const steps_t *steps, const station_t *station,
+                            int link) {
+  write_frame_head(to, steps->rules->message_kind, 5, &station->torque);
+  write_int(to, station->receivers[link].state.newest_tick);
+  write_user_frames(to, steps, station);
+  return seal_frame(to);
+}
+
+void log_user_links(loop_t *loop, int board) {
+  const station_t *station = &loop->steps->stations[board];
+  uint8_t bytes[ENCODED_BYTES_MAX];
+  for (int link = 0; link < link_count(loop, board); link++) {
+    writer_t to = {bytes, 0, sizeof bytes};
+    log_bytes(&loop->logs[LINK_LOG], bytes, write_message(&to, loop->steps, station, link));
+    log_append(&loop->logs[DRAW_LOG], &station->receivers[link].worst_draw, sizeof(draw_row_t));
+  }
+}
+
 static uint32_t message_crc(const steps_t *steps, const station_t *station, int link) {
   uint8_t bytes[ENCODED_BYTES_MAX];
   writer_t to = {bytes, 0, sizeof bytes};
-  write_head(&to, steps->rules->message_kind, 5, &station->torque);
-  write_int(&to, station->receivers[link].state.newest_tick);
-  write_user_frames(&to, steps, station);
-  const uint8_t *crc = bytes + seal(&to) - CRC_BYTES;
+  const uint8_t *crc = bytes + write_message(&to, steps, station, link) - CRC_BYTES;
   return crc[0] | crc[1] << 8 | crc[2] << 16 | (uint32_t)crc[3] << 24;
 }
 
@@ -209,7 +228,7 @@ static size_t write_torque(writer_t *to, const steps_t *steps, const station_t *
                            int links) {
   const torque_frame_t *torque = &station->torque;
   bool is_silent = station->sent_count == 0;
-  write_head(to, TORQUE_FRAME_KIND, TORQUE_FRAME_FIELDS + (is_silent ? 2 : 5), torque);
+  write_frame_head(to, TORQUE_FRAME_KIND, TORQUE_FRAME_FIELDS + (is_silent ? 2 : 5), torque);
   write_float(to, torque->torque_nm);
   write_int(to, torque->state);
   write_int(to, torque->enabled);
@@ -234,7 +253,7 @@ static size_t write_torque(writer_t *to, const steps_t *steps, const station_t *
     write_float(to, steps->rules->no_estimate);
     write_user_frames(to, steps, station);
   }
-  return seal(to);
+  return seal_frame(to);
 }
 
 void log_user_torque(loop_t *loop, int board, log_t *log) {

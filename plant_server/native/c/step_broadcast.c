@@ -71,10 +71,14 @@ static bool draw_reach(loop_t *loop, int board) {
   return true;
 }
 
-static void pass_on(loop_t *loop, const passage_t *passage) {
-  if (is_present(loop, passage->receiver) &&
-      !add_to_inbox(loop->steps, passage->receiver, &passage->user.frame))
-    loop->steps->stations[passage->receiver].excess++;
+static void pass_on(loop_t *loop, const passage_t *passage, size_t arrivals_before) {
+  if (!is_present(loop, passage->receiver))
+    return;
+  station_t *station = &loop->steps->stations[passage->receiver];
+  if (loop->detail == FRAMES && station->passed_count++ < DECMESH_RECEIVED_MAX)
+    station->passed[station->passed_count - 1] = (passed_t){arrivals_before, passage->user.frame};
+  if (!add_to_inbox(loop->steps, passage->receiver, &passage->user.frame))
+    station->excess++;
 }
 
 bool open_broadcast(loop_t *loop) {
@@ -84,6 +88,7 @@ bool open_broadcast(loop_t *loop) {
     station_t *station = &steps->stations[board];
     station->held.count_before = station->held.count;
     station->excess = 0;
+    station->passed_count = 0;
     for (int link = 0; link < link_count(loop, board); link++) {
       station->was_in_burst[link] = steps->cables[board][link].in_burst;
       switch_cable_burst(loop, board, link);
@@ -95,7 +100,7 @@ bool open_broadcast(loop_t *loop) {
   }
   for (size_t i = 0; i < steps->late.count; i++) {
     if (steps->late.rows[i].due_tick == loop->progress->tick)
-      pass_on(loop, &steps->late.rows[i]);
+      pass_on(loop, &steps->late.rows[i], 0);
   }
   return true;
 }
@@ -116,7 +121,7 @@ bool broadcast_arrival(loop_t *loop, const bus_arrival_t *arrival) {
       int64_t late = passage.late_ticks[copy];
       passage.due_tick = tick + late;
       if (late == 0)
-        pass_on(loop, &passage);
+        pass_on(loop, &passage, (size_t)(arrival - loop->steps->arrivals));
       else if (age + late <= LATE_TICKS_MAX && !add_passage(&loop->steps->late, &passage))
         return false;
     }

@@ -147,6 +147,20 @@ static void deliver(const reception_t *at, int64_t age, int64_t place) {
   }
 }
 
+/* Return the delay of a frame's first copy. A lost frame is later than any other. */
+static int64_t first_copy_ticks(int64_t copies, const int64_t *late_ticks) {
+  return copies == 0 ? LATE_TICKS_MAX + 1 : earlier(late_ticks[0], late_ticks[copies - 1]);
+}
+
+static void keep_worst_draw(const reception_t *at, const flight_t *flight) {
+  draw_row_t *worst = &at->receiver->worst_draw;
+  const int64_t *late = flight->late_ticks;
+  bool is_cut = at->parameters[CUT] != 0.0;
+  if (!worst->drawn ||
+      first_copy_ticks(flight->copies, late) > first_copy_ticks(worst->copies, worst->late_ticks))
+    *worst = (draw_row_t){true, flight->corrupt, is_cut, flight->copies, {late[0], late[1]}};
+}
+
 /* Hold the frames that the neighbour sent in the previous tick. None count as one empty frame. */
 static void hold_newest(const reception_t *at, int link) {
   receiver_t *receiver = at->receiver;
@@ -165,6 +179,7 @@ static void hold_newest(const reception_t *at, int link) {
     if (sender->sent_count > 0)
       flight->user = sender->sent[place];
     draw_faults(at, flight);
+    keep_worst_draw(at, flight);
   }
   if (sender->sent_count > 0)
     return;
@@ -200,7 +215,8 @@ static void begin(loop_t *loop, int board, int link) {
 static bool fork_receiver(receiver_t *receiver, receiver_t *before, int64_t tick) {
   receiver_t spare = *before;
   *before = *receiver;
-  *receiver = (receiver_t){before->state, 0, 0, spare.capacity, spare.flights};
+  *receiver =
+      (receiver_t){.state = before->state, .capacity = spare.capacity, .flights = spare.flights};
   if (!reserve_flights(receiver, 3 * (before->count + DECMESH_SENT_MAX)))
     return false;
   for (size_t i = 0; i < before->count; i++) {

@@ -38,6 +38,8 @@ static void take_fixed(loop_t *loop, PyObject *tuple) {
   TAKE(steps->parameters, loop->size);
   TAKE(steps->present_bits, loop->size);
   TAKE(steps->cables, ANY_ROWS);
+  if (TAKE(steps->recorded, ANY_ROWS) != NULL)
+    steps->recorded_end = steps->recorded + tables.rows;
   if (PyErr_Occurred() || !steps->rules->has_bus)
     return;
   TAKE(steps->senders, loop->size);

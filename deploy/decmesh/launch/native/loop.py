@@ -78,9 +78,7 @@ class NativeLoop:
         if not self._usable or ticks_max <= 0 or plant.over or not plant.roster.is_quiet:
             return None
         if self._steps is not None:
-            return (
-                None if detail is Detail.FRAMES else self._run_steps(self._steps, ticks_max, detail)
-            )
+            return self._run_steps(self._steps, ticks_max, detail)
         if not all(map(self._can_step, self._twin.boards)):
             return None
         stop_tick = min(plant.tick + min(ticks_max, self._ticks_max), plant.config.run.ticks)
@@ -101,12 +99,13 @@ class NativeLoop:
     def _run_steps(self, steps: "StepTransfer", ticks_max: int, detail: Detail) -> Block | None:
         """Run step boards, up to the first tick that needs Python."""
         plant, holders = self._plant, self._twin.boards[self._twin.scenario.holders.start :]
-        ticks_max = min(ticks_max, self._ticks_max, steps.ticks_possible())
+        possible = steps.ticks_possible(with_frames=detail is Detail.FRAMES)
+        ticks_max = min(ticks_max, self._ticks_max, possible)
         if not ticks_max or not all(map(self._can_step, holders)):
             return None
         block = Block(plant.tick, plant.size, None if plant.bus is None else plant.bus.layout)
         plant.prepare_tick()
-        exported = steps.export()
+        exported = steps.export(ticks_max)
         if self._run_step_stretch(block, exported, ticks_max, detail, is_open=False):
             self._run_step_stretch(block, exported, 1, detail, is_open=True)
         block.ticks = plant.tick - block.first_tick

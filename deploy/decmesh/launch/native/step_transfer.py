@@ -2,7 +2,8 @@
 
 The C code writes to the same pipes as `HostLibrary`. If a library prints, fails, returns an invalid
 output or is slow, the C code undoes that tick. Python then runs it with the replies that are
-already under way, so each library computes each tick once.
+already under way, so each library computes each tick once. In a replay, the C code reads the
+recorded outputs instead (`step_replay`).
 """
 
 # ruff: noqa: SLF001 - the C code continues from the boards' private state
@@ -15,6 +16,7 @@ from typing import Any, NamedTuple
 from decmesh.launch.native import step_bus, step_links
 from decmesh.launch.native.step_broadcast import BroadcastTables, export_broadcast, import_broadcast
 from decmesh.launch.native.step_links import FLIGHT_ROW
+from decmesh.launch.native.step_replay import KnownOutputs, output_table
 from decmesh.launch.native.user_frames import sent_frames
 from module_agent.firmware.firmware import Firmware
 from module_agent.step.board import StepBoard, pads_frames, possible_leaders
@@ -24,7 +26,7 @@ from module_agent.step.receiver import ReceiverState, UserFrameReceiver
 from plant_server.body.table import pack, unpack
 from plant_server.bus.user_bus import UserBus
 from plant_server.session.plant import Plant
-from protocol.robot.bus import padded_length
+from protocol.robot.bus import BroadcastOrder, FrameOrder, padded_length
 from protocol.robot.events import PERFECT
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import COUNTERS, State
@@ -35,6 +37,7 @@ from protocol.wire.user_frames import USER_DATA_BYTES_MAX, UserFrames, frame_lim
 WORTHWHILE_TICKS = 4
 """A shorter block takes longer than its ticks do in Python."""
 PAUSE_TICKS_MAX = 64
+NO_PIPE = -1
 
 
 class StepRules(NamedTuple):
@@ -50,14 +53,16 @@ class StepRules(NamedTuple):
     neighbour_timeout_ticks: int
     by_identifier: bool
     broadcasts: bool
+    order_tag: int
+    is_replay: bool
 
 
 class BoardRow(NamedTuple):
     """A `StepBoard` without its links. By default it is absent."""
 
     incarnation: int = 0
-    requests: int = -1
-    replies: int = -1
+    requests: int = NO_PIPE
+    replies: int = NO_PIPE
     first_tick: int = 0
     synced_tick: int = 0
     period_ticks: int = 0
@@ -91,6 +96,8 @@ class StepTables(NamedTuple):
     parameters: "array[float]"
     present_bits: "array[int]"
     cables: bytearray
+    recorded: bytearray
+    """The `output_table` of a replay."""
 
 
 class StepTransfer:
@@ -115,12 +122,20 @@ class StepTransfer:
         """The step boards. Holders are built in, so their places are empty in these tables."""
         return [*self._all_boards[: self._holders.start], *[None] * len(self._holders)]
 
-    def ticks_possible(self) -> int:
-        """Return how many of the next ticks C can run at most. The bus starts in Python."""
+    @property
+    def _is_replay(self) -> bool:
+        return all(isinstance(board.engine, KnownOutputs) for board in filter(None, self._boards))
+
+    def ticks_possible(self, *, with_frames: bool) -> int:
+        """Return how many of the next ticks C can run at most. The bus starts in Python.
+
+        Only a replay gets observations and link frames, and only after the first tick of the bus.
+        """
         tick, incarnations = self._plant.tick, self._plant.roster.incarnations
         if tick < self._resume_tick or self._ready_ns >= self._limits.tick_ns:
             return 0
-        if not all(map(self._can_step, self._boards)):
+        has_frames = self._is_replay and (tick > 0 or self._bus is None)
+        if (with_frames and not has_frames) or not all(map(self._can_step, self._boards)):
             return 0
         for _, receiver in self._receivers():
             if not receiver.is_in_step(tick, incarnations[receiver.link.sender]):
@@ -132,7 +147,7 @@ class StepTransfer:
         is_ready = self._bus is None or self._bus.knows_boards(incarnations)
         return self._plant.config.run.ticks - tick if is_ready else 0
 
-    def export(self) -> tuple[Any, ...]:
+    def export(self, ticks_max: int) -> tuple[Any, ...]:
         """Return the `StepTables`, followed by the `UserBusTables` if there is a bus.
 
         Until `store`, the boards reject every tick, because their libraries may be ahead.
@@ -167,6 +182,7 @@ class StepTransfer:
             array("d", [value for faults in parameters for value in faults]),
             array("q", [bit for board in self._boards for bit in _present_bits(board)]),
             broadcast.cables,
+            self._recorded(range(plant.tick, plant.tick + ticks_max)),
         )
         return (*tables, *bus_tables)
 
@@ -176,14 +192,23 @@ class StepTransfer:
         tables = StepTables._make(exported[:count])
         for index, reply in tables.replies:
             _library(self._boards[index]).resume(reply)
-        self._pause(ticks, is_undone=bool(tables.replies))
+        self._pause(ticks, is_undone=bool(tables.replies) or (self._is_replay and not ticks))
         if ticks:
             self._store_boards(tables, ticks)
         if ticks and self._bus is not None:
             self._store_bus(self._bus, tables, step_bus.UserBusTables(*exported[count:]), ticks)
         self._expect_tick(self._plant.tick)
 
+    def _recorded(self, ticks: range) -> bytearray:
+        if not self._is_replay:
+            return bytearray()
+        running = (board for board in self._boards if board and board.state is not State.FAULT)
+        return output_table([(board, board._commanded.reference_rad) for board in running], ticks)
+
     def _rules(self) -> StepRules:
+        order = FrameOrder if self._plant.broadcast is None else BroadcastOrder
+        tag = order.__struct_config__.tag
+        assert isinstance(tag, int)
         return StepRules(
             run_id=self._plant.run_id,
             message_kind=KINDS[UserFrames],
@@ -195,6 +220,8 @@ class StepTransfer:
             neighbour_timeout_ticks=self._timeout_ticks,
             by_identifier=self._bus is not None and self._bus.layout.settings.is_can,
             broadcasts=self._plant.broadcast is not None,
+            order_tag=tag,
+            is_replay=self._is_replay,
         )
 
     def _store_bus(
@@ -219,11 +246,14 @@ class StepTransfer:
                 board.state, board._elects = State(row.state), bool(row.elects)
                 if row.excess:
                     board.count_rejected(Reason.SIZE, frames=row.excess)
-                _library(board).log.skip(ticks)
+                if isinstance(board.engine, KnownOutputs):
+                    board.engine.discard(range(self._plant.tick - ticks, self._plant.tick))
+                else:
+                    _library(board).log.skip(ticks)
         self._store_links(tables)
 
     def _pause(self, ticks: int, *, is_undone: bool) -> None:
-        """Leave more and more ticks to Python while a library prints in almost every tick."""
+        """Leave more and more ticks to Python while almost every tick is undone, e.g. by text."""
         if ticks >= WORTHWHILE_TICKS:
             self._pause_ticks = 0
         elif is_undone:
@@ -255,9 +285,11 @@ class StepTransfer:
     def _can_step(self, board: Firmware | None) -> bool:
         if board is None:
             return True
-        if not isinstance(board, StepBoard) or not isinstance(board.engine, HostLibrary):
+        if not isinstance(board, StepBoard) or board.next_tick != self._plant.tick:
             return False
-        return board.next_tick == self._plant.tick and board.engine.log.can_skip
+        if isinstance(board.engine, HostLibrary):
+            return board.engine.log.can_skip
+        return self._is_replay
 
 
 def _library(board: StepBoard | None) -> HostLibrary:
@@ -267,7 +299,9 @@ def _library(board: StepBoard | None) -> HostLibrary:
 
 
 def _packed_config(board: StepBoard | None) -> bytes:
-    return bytes(CONFIG_BYTES) if board is None else _library(board).packed(board._commanded)
+    if board is None or not isinstance(board.engine, HostLibrary):
+        return bytes(CONFIG_BYTES)
+    return board.engine.packed(board._commanded)
 
 
 def _present_bits(board: StepBoard | None) -> list[int]:
@@ -281,7 +315,7 @@ def _board_row(board: StepBoard | None) -> BoardRow:
     election, leaders = board.config.election, possible_leaders(board.config)
     return BoardRow(
         board.incarnation,
-        *_library(board).pipes,
+        *(board.engine.pipes if isinstance(board.engine, HostLibrary) else (NO_PIPE, NO_PIPE)),
         board._first_tick,
         board._synced_tick,
         *((0, 0) if election is None else (election.period_rounds, election.rounds)),

@@ -1,10 +1,11 @@
 """Consecutive ticks that the C loop has replayed, with their frames by board and by link."""
 
 from collections.abc import Sequence
-from functools import partial
+from functools import cached_property, partial
+from typing import Any
 
 from decmesh.recording.replay.replayed_tick import Link, LinkDraw, ReplayedTick
-from decmesh.recording.sent_fields import RECEIPTS, unchecked_fields
+from decmesh.recording.sent_fields import RECEIPTS, USER_FRAMES, unchecked_fields
 from plant_server.bus.robot_bus import BusTick
 from plant_server.native.block import Block
 from plant_server.session.roster import Roster
@@ -35,13 +36,32 @@ class ReplayedBlock:
             if roster.present(link[0])
         }
         """The frames of each link whose sender is present."""
+        self._bus_before = bus_before
+
+    @cached_property
+    def _bus(self) -> list[BusTick | None]:
+        """The bus in the tick before each one."""
+        block = self._block
         on_bus = [] if block.bus is None else block.bus.ticks()  # It rests during warm-up.
-        self._bus = [*[bus_before] * (1 + block.ticks - len(on_bus)), *on_bus]
+        return [*[self._bus_before] * (1 + block.ticks - len(on_bus)), *on_bus]
+
+    @cached_property
+    def _answers(self) -> list[list[list[Any] | None]]:
+        """The fields of the torque frames, by board and tick."""
+        return [*map(_fields, zip(*(record.answers for record in self.records), strict=True))]
 
     def masks(self) -> list[Masks]:
         """Return the frames that the boards consumed in each tick."""
-        by_board = zip(*(record.answers for record in self.records), strict=True)
-        return [*map(list, zip(*map(_masks, by_board), strict=True))]
+        return [*map(list, zip(*map(_masks, self._answers), strict=True))]
+
+    def user_sizes(self, board: int) -> list[int | None]:
+        """Return the bytes in a step board's user frames of each tick; None if it sent no frame."""
+        return [
+            sum([len(data) for _, data, _ in fields[USER_FRAMES]])
+            if fields and len(fields) > USER_FRAMES
+            else None
+            for fields in self._answers[board]
+        ]
 
     def tick(self, row: int) -> ReplayedTick:
         """Return one tick without its observations and link frames."""
@@ -62,9 +82,11 @@ class ReplayedBlock:
         return None if draw is None else LinkDraw(*draw)
 
 
-def _masks(answers: Sequence[bytes]) -> list[list[int] | None]:
-    """Read the masks from the torque frames of a built-in board, which are valid."""
+def _fields(answers: Sequence[bytes]) -> list[list[Any] | None]:
+    """Decode the torque frames that the C code has written, which are valid."""
     frames = iter(unchecked_fields(filter(None, answers)))
-    return [
-        [receipt[0] for receipt in next(frames)[RECEIPTS]] if answer else None for answer in answers
-    ]
+    return [next(frames) if answer else None for answer in answers]
+
+
+def _masks(answers: Sequence[list[Any] | None]) -> list[list[int] | None]:
+    return [fields and [receipt[0] for receipt in fields[RECEIPTS]] for fields in answers]

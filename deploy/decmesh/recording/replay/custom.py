@@ -14,6 +14,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from decmesh.launch.native.step_replay import KnownOutputs
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.files import UnreadableError
 from decmesh.recording.replay.window import history_ticks
@@ -255,6 +256,11 @@ class RecordedAnswers:
         self.step_frames: dict[tuple[Boot, int], TorqueFrame] = {}
         """The torque frames of step boards, like `torques_nm`."""
         self._has_step_boards = scenario.has_step_boards
+        self._boards = scenario.holders.start if self._has_step_boards else len(scenario.boards)
+        """The number of leading boards that can run custom code. Step boards' holders cannot."""
+        self._ready_ns = 0 if scenario.bus is None else round(scenario.bus.ready_s * 1e9)
+        self.has_timed_frames = False
+        """Whether a user frame was queued at another time than those of a host library."""
         self.faults: dict[Boot, RecordedFault] = {}
         self.failed_ticks: dict[Boot, int] = {}
         """Tick of each board's first frame in the fault state."""
@@ -275,7 +281,7 @@ class RecordedAnswers:
                     boot = event.board, incarnations.get(event.board, 0)
                     fault = RecordedFault(record.tick, FaultCode(event.code), event.text)
                     self.faults.setdefault(boot, fault)
-            for board, payload in enumerate(record.answers):
+            for board, payload in enumerate(record.answers[: self._boards]):
                 if payload:
                     self._add_frame(board, payload)
 
@@ -301,6 +307,8 @@ class RecordedAnswers:
             return
         if self._has_step_boards:
             self.step_frames[boot, frame.tick] = frame
+            for user_frame in frame.frames:
+                self.has_timed_frames |= user_frame.queued_ns != self._ready_ns
             return
         self.torques_nm[boot, frame.tick] = frame.torque_nm
         self.votes.setdefault((boot, frame.epoch, frame.round), vote)
@@ -312,6 +320,12 @@ def _recorded_vote(frame: TorqueFrame) -> Vote:
     if frame.tolerance < 0.0:
         return vote
     return vote._replace(estimate=frame.estimate, tolerance=frame.tolerance)
+
+
+def _recorded_outputs(frame: TorqueFrame) -> StepOutputs:
+    leader = NO_LEADER if frame.epoch == NO_EPOCH else frame.candidate
+    vote = bool(frame.enabled), frame.urgency, leader
+    return StepOutputs(frame.torque_nm, *vote, frame.controlled_rad, frame.frames)
 
 
 class _FromRecording:
@@ -358,7 +372,7 @@ class RecordedServo(_FromRecording, FinalTorque):
         return 0.0 if torque_nm is None else torque_nm
 
 
-class RecordedEngine(_FromRecording):
+class RecordedEngine(_FromRecording, KnownOutputs):
     """An engine that returns the outputs of its step board in the recording."""
 
     log: BoardLog | None = None
@@ -370,9 +384,22 @@ class RecordedEngine(_FromRecording):
         frame = self._answers.step_frames.pop((self._boot, inputs.tick), None)
         if frame is None:
             return StepOutputs()  # The replay reports the missing frame.
-        leader = NO_LEADER if frame.epoch == NO_EPOCH else frame.candidate
-        vote = bool(frame.enabled), frame.urgency, leader
-        return StepOutputs(frame.torque_nm, *vote, frame.controlled_rad, frame.frames)
+        return _recorded_outputs(frame)
+
+    def upcoming(self, ticks: range) -> Iterator[StepOutputs]:
+        """Yield the outputs of consecutive ticks, up to a fault or a missing frame."""
+        answers, fault = self._answers, self._fault
+        if answers.has_timed_frames:
+            return
+        for tick in range(ticks.start, min(ticks.stop, fault.tick) if fault else ticks.stop):
+            if (frame := answers.step_frames.get((self._boot, tick))) is None:
+                return
+            yield _recorded_outputs(frame)
+
+    def discard(self, ticks: range) -> None:
+        """Forget the outputs of ticks that the C code has run."""
+        for tick in ticks:
+            self._answers.step_frames.pop((self._boot, tick), None)
 
     def load_report(self, *, final: bool) -> None:
         """Return nothing, because a replay reports no load."""

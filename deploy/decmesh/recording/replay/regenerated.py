@@ -13,6 +13,7 @@ from decmesh.recording.link_columns import LinkColumns
 from decmesh.recording.mcap import messages, topics
 from decmesh.recording.mcap.messages import Series
 from decmesh.recording.replay.blocks import ReplayedBlock
+from decmesh.recording.replay.deliveries import ON_TIME
 from decmesh.recording.replay.reconstruction import (
     RealtimeReconstruction,
     Reconstructed,
@@ -25,6 +26,7 @@ from decmesh.recording.replay.window import previewed
 from decmesh.recording.source import RecordSource
 from decmesh.upgrade.origin import Origin
 from plant_server.spool.spool import Spool
+from protocol.wire.frames import CRC_BYTES
 
 AnyReconstruction = Reconstruction | RealtimeReconstruction
 Deliveries = defaultdict[int, list[FrameOutcome]]
@@ -107,6 +109,9 @@ class _FrameMessages:
     def _add_block(self, block: ReplayedBlock) -> None:
         for board, observations in block.observations.items():
             self._observations[board] += observations
+        if self._has_step_boards:
+            self._add_user_frames(block)
+            return
         # All frames of the first tick are reported, in the order in which they settled.
         outcomes: dict[Link, list[FrameOutcome]] = {
             frame.link: []
@@ -118,6 +123,20 @@ class _FrameMessages:
                 outcomes[frame.link].append(frame)
         for link, reported in outcomes.items():
             self._links[link].add_block(block.ticks, block.sent[link], reported)
+
+    def _add_user_frames(self, block: ReplayedBlock) -> None:
+        """Add a link's tick only if it has user frames, as `_add_tick` does."""
+        sizes = {board: block.user_sizes(board) for board in {link[0] for link in block.sent}}
+        links = [(sender, to) for to, senders in enumerate(self._adjacency) for sender in senders]
+        for row, tick in enumerate(block.ticks):
+            if tick in self._deliveries:
+                outcomes = self._sent(tick)
+            else:  # The tracker has skipped it; this is the order in which it would report.
+                outcomes = [FrameOutcome(link, tick, ON_TIME, tick + 1) for link in links]
+            for frame in outcomes:
+                if (size := sizes[frame.link[0]][row]) is not None:
+                    crc = int.from_bytes(block.sent[frame.link][row][-CRC_BYTES:], "little")
+                    self._links[frame.link].add(frame, crc, b"", size)
 
     def _sent(self, tick: int) -> list[FrameOutcome]:
         frames = self._deliveries.pop(tick, ())
