@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -25,9 +25,14 @@ from decmesh.cli.terminal import (
 from decmesh.cli.unused_keys import note_unused_keys
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.folders import new_folder
+from decmesh.launch.machine import usable_cores
 from protocol.process.stop_signals import (
     StoppedError,
 )
+from protocol.robot.scenario import Scenario
+
+if TYPE_CHECKING:
+    from decmesh.plots.experiment_files import File
 
 CONTROLLERS = ("original", "distributed")
 """The runs of the paper's experiment, in order."""
@@ -68,19 +73,62 @@ def paper(
     runs: list[RunOutcome] = []
     gate = GateOptions(strict, allow or ())
     try:
-        for resolved, run_folder in zip(scenarios, run_folders, strict=True):
-            runs.append(
-                run_and_record(resolved, run_folder, twin=twin, label=run_folder.name, gate=gate)
-            )
-            if runs[-1].stop is not None:
-                raise runs[-1].stop
+        rendered = _run_both(scenarios, run_folders, runs, gate, twin=twin)
     except StoppedError:
         print_stopped(
             runs, partial(_print_unfinished_paper, runs, gate, as_json=as_json, verbose=verbose)
         )
         raise
-    _print_paper(runs, folder, gate, as_json=as_json, verbose=verbose)
+    files = _write_figures(runs, folder, rendered)
+    _print_paper(runs, files, gate, as_json=as_json, verbose=verbose)
     raise typer.Exit(exit_code(runs, gate))
+
+
+def _run_both(
+    scenarios: Sequence[Scenario],
+    folders: Sequence[Path],
+    runs: list[RunOutcome],
+    gate: GateOptions,
+    *,
+    twin: bool,
+) -> "list[tuple[File, bytes]]":
+    """Append each run to `runs`, and return the figure files that were rendered meanwhile.
+
+    Nothing is drawn beside a realtime run, whose results depend on the load. Raises `StoppedError`.
+    """
+    overlaps = usable_cores() > 1 and scenarios[0].realtime is None
+    preload = _preload_figures if overlaps else None
+
+    def run(scenario: Scenario, folder: Path) -> None:
+        label = folder.name
+        runs.append(
+            run_and_record(scenario, folder, twin=twin, label=label, gate=gate, preload=preload)
+        )
+        if runs[-1].stop is not None:
+            raise runs[-1].stop
+
+    run(scenarios[0], folders[0])
+    if not overlaps:
+        run(scenarios[1], folders[1])
+        return []
+    from decmesh.plots.experiment_files import render_in_advance
+
+    with render_in_advance(runs[0].finished.trajectory) as take_rendered:
+        run(scenarios[1], folders[1])
+        return take_rendered()
+
+
+def _preload_figures() -> None:
+    import decmesh.plots.experiment_files  # noqa: F401 - loaded ahead of its use
+
+
+def _write_figures(
+    runs: Sequence[RunOutcome], folder: Path, rendered: "Sequence[tuple[File, bytes]]"
+) -> list[Path]:
+    from decmesh.plots.experiment_files import write_experiment_figures
+
+    original, distributed = (outcome.finished.trajectory for outcome in runs)
+    return write_experiment_figures(original, distributed, folder, rendered)
 
 
 def _print_notes(source: str, settings: Sequence[str], *, twin: bool) -> None:
@@ -99,13 +147,15 @@ def _print_notes(source: str, settings: Sequence[str], *, twin: bool) -> None:
 
 
 def _print_paper(
-    runs: Sequence[RunOutcome], folder: Path, gate: GateOptions, *, as_json: bool, verbose: bool
+    runs: Sequence[RunOutcome],
+    files: list[Path],
+    gate: GateOptions,
+    *,
+    as_json: bool,
+    verbose: bool,
 ) -> None:
-    """Write the figures, and print both results with Table II."""
-    from decmesh.plots import figures
-
+    """Print both results with Table II, and the files of the figures."""
     first, second = (outcome.finished for outcome in runs)
-    files = figures.write_experiment_figures(first.trajectory, second.trajectory, folder)
     summaries = {"original": first.summary, "distributed": second.summary}
     if as_json:
         print_losses(first, second)

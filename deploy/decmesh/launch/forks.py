@@ -14,17 +14,26 @@ import os
 import signal
 import stat
 import struct
+import sys
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager, nullcontext, redirect_stderr, redirect_stdout, suppress
+from contextlib import (
+    ExitStack,
+    contextmanager,
+    nullcontext,
+    redirect_stderr,
+    redirect_stdout,
+    suppress,
+)
 from functools import partial
 from itertools import islice
 from multiprocessing import current_process, get_context
 from multiprocessing.connection import Connection
 from pathlib import Path
-from typing import Any, TypeVar
+from tempfile import TemporaryFile
+from typing import IO, Any, TypeVar
 
 from decmesh.launch import call_watch
 from decmesh.launch.call_watch import CallWatch
@@ -48,6 +57,7 @@ MARSHAL_VERSION = 2
 """Later versions look for repeated objects, which is slow for many small ones."""
 TASKS_MAX = 4096
 """Slightly fewer than the task numbers that fit into a pipe's buffer."""
+NICENESS_MAX = 19
 
 
 def map_in_forks(work: Callable[[int], Result], task_count: int, processes: int) -> list[Result]:
@@ -191,6 +201,44 @@ def _receive_items(
             yield from batch
         return
     yield from islice(work(), count, None)
+
+
+@contextmanager
+def run_when_idle(work: Callable[[], Iterator[Result]]) -> Iterator[Callable[[], list[Result]]]:
+    """Compute items of built-in types in a fork that yields its core to any other process.
+
+    The function that is yielded ends the fork, and returns the items that it has completed. It
+    never waits for more, because a busy machine may leave the fork no time at all.
+    """
+    with ExitStack() as cleanup:
+        take: Callable[[], list[Result]] = list
+        with suppress(OSError):
+            if can_fork():
+                file = cleanup.enter_context(TemporaryFile())  # A pipe would fill up.
+                started = _start(partial(_store_items, work, file))
+                cleanup.callback(_stop, *started)
+                take = partial(_stored_items, started, file)
+        yield take
+
+
+def _store_items(work: Callable[[], Iterator[Any]], file: IO[bytes]) -> None:
+    os.nice(NICENESS_MAX)
+    if sys.platform == "linux":  # With niceness alone, it would finish its time slice first.
+        with suppress(OSError):
+            os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
+    for item in work():
+        marshal.dump(item, file, MARSHAL_VERSION)
+        file.flush()
+
+
+def _stored_items(started: tuple[Any, Any], file: IO[bytes]) -> list[Any]:
+    _stop(*started)
+    file.seek(0)
+    items = []
+    with suppress(EOFError):  # Also after an item that was cut off.
+        while True:
+            items.append(marshal.load(file))  # noqa: S302 - from a fork of this process
+    return items
 
 
 def _send(work: Callable[[], Any], connection: "Connection[Any, Any]") -> None:

@@ -9,20 +9,15 @@ The same trajectory gives a byte-identical file: there are no dates, random IDs 
 
 from collections.abc import Sequence
 from io import BytesIO
-from pathlib import Path
 from typing import Any, NamedTuple
 
 import numpy as np
-from matplotlib import style
 from matplotlib.axes import Axes
 from matplotlib.colors import AsinhNorm
 from matplotlib.figure import Figure
 from matplotlib.text import Text
 from matplotlib.ticker import LogFormatter, LogFormatterMathtext, MaxNLocator
 
-from decmesh.atomic_file import atomic_file
-from decmesh.launch.forks import map_in_forks
-from decmesh.launch.machine import usable_cores
 from decmesh.metrics.injected.ledger import faults_in_range
 from decmesh.metrics.posture.indices import finite_orientations, samples
 from decmesh.plots import drawing
@@ -108,43 +103,6 @@ class Boxes(NamedTuple):
 
 
 BOXES = Boxes()
-
-
-def write_experiment_figures(
-    original: Trajectory, distributed: Trajectory, folder: Path
-) -> list[Path]:
-    """Draw each controller's panels and their comparison in parallel; return the files written.
-
-    Raises OSError.
-    """
-    contents = [  # The slowest figure starts first.
-        list(zip(CONTROLLERS, (original, distributed), strict=True)),
-        [("", original)],
-        [("", distributed)],
-    ]
-    comparison_files, original_files, distributed_files = map_in_forks(
-        lambda i: _render(contents[i]), len(contents), usable_cores()
-    )
-    paths = []
-    for name, files in (
-        ("original", original_files),
-        ("distributed", distributed_files),
-        ("comparison", comparison_files),
-    ):
-        for extension, content in files.items():
-            paths.append(folder / f"{name}.{extension}")
-            with atomic_file(paths[-1]) as file:
-                file.write(content)
-    return paths
-
-
-def _render(runs: Sequence[tuple[str, Trajectory]]) -> dict[str, bytes]:
-    """Render the panels of titled runs in each of `FORMATS`."""
-    with style.context(["default", STYLE]):
-        figure = stacked_figure(
-            runs, strip=any(run.scenario.election.enabled for _title, run in runs)
-        )
-        return {extension: encode_figure(figure, extension) for extension in FORMATS}
 
 
 def stacked_figure(runs: Sequence[tuple[str, Trajectory]], *, strip: bool) -> Figure:

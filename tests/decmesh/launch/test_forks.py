@@ -96,3 +96,33 @@ def test_prefetching_fork_exits_with_its_parent() -> None:
     )
     command = [sys.executable, "-c", killed.replace("20_000", "10**12")]
     assert subprocess.run(command, capture_output=True, check=False, timeout=120).returncode == 7
+
+
+IDLE_SCRIPT = """
+import json, os, signal
+from decmesh.launch.forks import run_when_idle
+
+def work():
+    yield os.getpid(), os.nice(0)
+    yield bytes(1_000_000)
+    os.write(done, b"x")
+    signal.pause()
+    yield "unfinished"
+
+wait, done = os.pipe()
+with run_when_idle(work) as take:
+    os.read(wait, 1)
+    (pid, niceness), large = take()
+print(json.dumps([pid != os.getpid(), niceness, len(large), os.path.exists(f"/proc/{pid}")]))
+"""
+KEEP_PRIORITY = """
+import os
+requests = []
+os.nice = lambda increment: requests.append(increment) or sum(requests)
+os.sched_setscheduler = lambda *_: None
+"""
+"""Only counts the niceness, because a busy machine could starve the fork."""
+
+
+def test_idle_work_returns_its_complete_items_without_waiting_for_the_rest() -> None:
+    assert run(KEEP_PRIORITY + IDLE_SCRIPT) == [True, 19, 1_000_000, False]

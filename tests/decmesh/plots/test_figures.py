@@ -1,6 +1,6 @@
 import sys
 from dataclasses import replace
-from itertools import pairwise
+from itertools import islice, pairwise
 from pathlib import Path
 from subprocess import run as run_process
 
@@ -8,14 +8,14 @@ import numpy as np
 import pytest
 
 from decmesh.launch.twin import run_twin
-from decmesh.plots import figures
+from decmesh.plots import experiment_files
 from decmesh.plots.drawing import POSES, equidistant_samples
+from decmesh.plots.experiment_files import write_experiment_figures
 from decmesh.plots.figures import (
     _frame,
     _motion,
     encode_figure,
     stacked_figure,
-    write_experiment_figures,
 )
 from decmesh.recording.trajectory import Trajectory, spans, trajectory
 from decmesh.scenario.load import load
@@ -35,13 +35,15 @@ def distributed() -> Trajectory:
 
 @pytest.mark.slow
 def test_figures_are_identical_on_any_number_of_cores(distributed, tmp_path, monkeypatch):
-    def written(cores):
-        monkeypatch.setattr(figures, "usable_cores", lambda: cores)
-        paths = write_experiment_figures(run("election.enabled=false"), distributed, tmp_path)
+    original = run("election.enabled=false")
+
+    def written(cores, rendered=()):
+        monkeypatch.setattr(experiment_files, "usable_cores", lambda: cores)
+        paths = write_experiment_figures(original, distributed, tmp_path, rendered)
         return {path.name: path.read_bytes() for path in paths}
 
     files, names = written(1), ("original", "distributed", "comparison")
-    assert files == written(2)
+    assert files == written(2, [*islice(experiment_files._original_files(original), 2)])
     assert list(files) == [f"{name}.{extension}" for name in names for extension in EXTENSIONS]
     assert [b"Enabled" in files[f"{name}.svg"] for name in names] == [False, True, True]
     assert b"Original:" in files["comparison.svg"]
