@@ -30,6 +30,7 @@ from tests.bench import (
     plot,
     reading,
     realtime,
+    recorded_commands,
     same_job,
     security,
     spare_links,
@@ -75,6 +76,7 @@ GROUPS = {
     "loss": loss.group,
     "reading": reading.group,
     "commands": commands.times,
+    "recorded": recorded_commands.group,
     "batches": commands.batches,
     "study": study_cpu.group,
     "claims": passing_claims.group,
@@ -84,7 +86,17 @@ GROUPS = {
     "knobs": turning.decmesh_group,
     "knobs-bare": turning.bare_zenoh_group,
 }
-ON_REQUEST = {"batches", "study", "claims", "answer", "peaks", "loss", "knobs", "knobs-bare"}
+ON_REQUEST = {
+    "recorded",
+    "batches",
+    "study",
+    "claims",
+    "answer",
+    "peaks",
+    "loss",
+    "knobs",
+    "knobs-bare",
+}
 """Groups that are measured only when they are named."""
 
 

@@ -54,7 +54,8 @@ class Checkout:
         self._executable = executable
         self._variables = [f"{name}={value}" for name, value in (environment or {}).items()]
         self._folder = TemporaryDirectory(prefix="decmesh-bench-", dir=scratch_folder())
-        self._log = Path(self._folder.name, "stderr.log")
+        self.folder = Path(self._folder.name)
+        self._log = self.folder / "stderr.log"
 
     def timed(self, command: str) -> Figures:
         """Measure a command from its start to its exit. The CPU time includes its children."""
@@ -79,7 +80,7 @@ class Checkout:
     def _start(self, command: str) -> subprocess.Popen[str]:
         name, *arguments = command.split()
         if name in OUTPUTS:
-            output = Path(self._folder.name, OUTPUTS[name])
+            output = self.folder / OUTPUTS[name]
             shutil.rmtree(output, ignore_errors=True)
             output.unlink(missing_ok=True)
             arguments += ["--out", output.name]
@@ -87,7 +88,7 @@ class Checkout:
         with self._log.open("w") as log:
             return subprocess.Popen(
                 [*headless, *self._variables, self._executable, name, *arguments],
-                cwd=self._folder.name,
+                cwd=self.folder,
                 stdout=subprocess.PIPE,
                 stderr=log,
                 text=True,
@@ -101,7 +102,7 @@ class Checkout:
 
 def times(settings: Settings) -> Group:
     """Time the short commands."""
-    checkouts = _checkouts(settings)
+    checkouts = checkouts_of(settings)
     contenders = [contender for command in TIMED for contender in _timed(command, checkouts)]
     ratios = [_speed_up(command, BASELINE, goal) for command, goal in TIMED.items()]
     return Group("commands", "whole commands, s", contenders, ratios)
@@ -110,7 +111,7 @@ def times(settings: Settings) -> Group:
 def batches(settings: Settings) -> Group:
     """Time the commands that simulate many runs."""
     study, tune, stress = WHOLE_BATCHES if settings.whole_batches else SMALL_BATCHES
-    checkouts = _checkouts(settings)
+    checkouts = checkouts_of(settings)
     loops = {"": checkouts[""], LOOP_OFF: Checkout(EXECUTABLE, PYTHON_LOOP)}
     return Group(
         "batches",
@@ -139,7 +140,7 @@ def _speed_up(command: str, label: str, goal: float | None) -> Ratio:
 
 def memory(settings: Settings) -> Group:
     """Measure peak memory by simulated duration."""
-    checkouts = _checkouts(settings)
+    checkouts = checkouts_of(settings)
     contenders = [
         Contender(f"{command}, {duration_s} s{label}", partial(checkout.peak, command, duration_s))
         for duration_s in settings.durations_s
@@ -150,7 +151,8 @@ def memory(settings: Settings) -> Group:
     return Group("peaks", "peak memory of a command's largest process, MB", contenders)
 
 
-def _checkouts(settings: Settings) -> dict[str, Checkout]:
+def checkouts_of(settings: Settings) -> dict[str, Checkout]:
+    """Return this checkout and the baseline, if there is one, by the suffix of their contenders."""
     checkouts = {"": Checkout(EXECUTABLE)}
     if settings.baseline:
         checkouts[BASELINE] = Checkout(Path(settings.baseline, ".venv/bin/decmesh").absolute())
