@@ -14,6 +14,8 @@ from tests.realtime.robot import MS, Host, RealtimeRobot
 
 GATES = ["missed_share <= 0.01", "slipped_s == 0", "stale_ticks == 0"]
 HIP = 2
+TOPPLING_PUSH = "event=[{at_s=0.1, do='push', segment='trunk', force_n=3000, duration_s=0.5}]"
+OVERLOADED = Host(busy=0.1, busy_ns=20 * MS)
 
 
 @pytest.mark.slow
@@ -30,6 +32,24 @@ def test_each_gate_fails_for_its_own_cause(host, met):
     scenario = load("paper", ["run.mode=realtime", "run.duration_s=0.4"])
     analysis = RunAnalysis(read_back(RealtimeRobot(scenario, host).spool()))
     assert [result.met for result in requirement_results(analysis, GATES)] == met
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("host", "setting", "status"),
+    [
+        (OVERLOADED, "run.seed=1", "inconclusive"),
+        (OVERLOADED, "election.enabled=false", "pass"),
+        (OVERLOADED, f"require=['{GATES[0]}']", "fail"),
+        (Host(), TOPPLING_PUSH, "fail"),
+    ],
+)
+def test_only_failures_that_the_host_can_explain_are_inconclusive(host, setting, status):
+    scenario = load("paper", ["run.mode=realtime", "run.duration_s=1", setting])
+    summary = RunAnalysis(read_back(RealtimeRobot(scenario, host).spool())).summary
+    assert summary["status"] == status
+    categories = [reason["category"] for reason in summary["reasons"]]
+    assert ("host-limit" in categories) == (status == "inconclusive")
 
 
 def test_the_gates_are_rejected_in_lockstep():

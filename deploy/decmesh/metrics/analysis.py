@@ -27,6 +27,7 @@ from decmesh.metrics.judging.follow_up import (
 )
 from decmesh.metrics.judging.follow_up_run import Continued, simulate_follow_up
 from decmesh.metrics.judging.gates import verdict_gate
+from decmesh.metrics.judging.host_limit import host_limit
 from decmesh.metrics.judging.judgement import Gate, Judgement, Reason, Status, judge
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from decmesh.metrics.judging.late_elections import with_late_elections
@@ -190,7 +191,9 @@ class RunAnalysis(RunMetrics):
         if isinstance(self.whole, RunAnalysis):
             return self.whole.judgement
         reasons = run_reasons(self, self._observed_verdicts, self._lost_events, self.requirements)
-        return judge(self.ending, [*reasons, *filter(None, [self.late_reason])])
+        judgement = judge(self.ending, [*reasons, *filter(None, [self.late_reason])])
+        limit = host_limit(self, judgement.counted(self.gate))
+        return judgement if limit is None else Judgement.of([limit, *judgement.reasons])
 
     @property
     def gate(self) -> Gate:

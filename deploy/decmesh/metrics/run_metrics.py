@@ -48,6 +48,7 @@ from decmesh.metrics.posture.indices import (
     samples,
 )
 from decmesh.metrics.posture.lost_posture import SampledJoints
+from decmesh.metrics.posture.pauses import paused_winners
 from decmesh.metrics.posture.sole_needed import (
     Pressure,
     SoleNeeded,
@@ -275,11 +276,13 @@ class RunMetrics:
         """The causes of the failed elections; None if none failed."""
         if self.epochs is None or not self.failed_elections:
             return None
-        bus, forecast = (self.whole or self).bus, None
+        bus, forecast, paused = (self.whole or self).bus, None, None
         if self.whole is not None:
             leg = [*self.whole.legs.values()].index(self)
             forecast = leg_forecast(self.whole.trajectory.scenario, leg)
-        return election_failures(self.trajectory, self.epochs, bus, self.realtime_times, forecast)
+            paused = paused_winners(self.whole.trajectory, leg, self.epochs)
+        times = self.realtime_times
+        return election_failures(self.trajectory, self.epochs, bus, times, forecast, paused)
 
     @property
     def has_unprovoked_election_failures(self) -> bool:

@@ -11,7 +11,7 @@ DEFAULT = Gate(STRICT.categories - {Category.CONSEQUENCE})
 """The verdict without options. The direct effects of an injected fault are a measurement."""
 EXIT_CODE = Gate(frozenset({Category.FATAL, Category.VIOLATION, Category.UNCONFIRMED}))
 """The reasons for which `run` exits with an error code."""
-STRICT_EXIT_CODE = Gate(STRICT.categories - {Category.UNDECIDED})
+STRICT_EXIT_CODE = Gate(STRICT.categories - {Category.HOST_LIMIT, Category.UNDECIDED})
 """The same with `--strict`."""
 
 STUDY_EXIT_CODE = Gate(EXIT_CODE.categories - {Category.FATAL})
@@ -23,7 +23,9 @@ PASSIVE_BODY = STRICT_WARNINGS.allowing({VerdictKind.SATURATION})
 COLLAPSE_SIGNS = frozenset({VerdictKind.OFF_REFERENCE, VerdictKind.END_STOP})
 """The warnings that a collapse gave in the releases that did not count it as a fall."""
 
-_NOT_TESTED = frozenset({Category.SUBSTITUTION, Category.UNTESTED, Category.UNDECIDED})
+_NOT_TESTED = frozenset(
+    {Category.SUBSTITUTION, Category.HOST_LIMIT, Category.UNTESTED, Category.UNDECIDED}
+)
 """The reasons that are the same for all candidates of a search."""
 SOLUTION = Gate(DEFAULT.categories - _NOT_TESTED - {Category.FAULTY_ELECTIONS})
 """The reasons for which `--optimise` rejects a candidate."""
@@ -34,7 +36,8 @@ FAILURES = frozenset({Category.FATAL, Category.LOST_POSTURE, Category.EXCEEDED_L
 """The warnings that count in a follow-up."""
 TRIAL = Gate(
     DEFAULT.categories
-    - {Category.SUBSTITUTION, Category.FAULTY_ELECTIONS, Category.UNFINISHED, Category.UNDECIDED},
+    - {Category.SUBSTITUTION, Category.HOST_LIMIT, Category.FAULTY_ELECTIONS}
+    - {Category.UNFINISHED, Category.UNDECIDED},
     allowed=frozenset({VerdictKind.LATE_FAULT}),
     binding=frozenset(),
 )

@@ -71,9 +71,10 @@ def beyond(problems: Iterable[Problem], others: Iterable[Problem]) -> tuple[Prob
 def status_for(reasons: Sequence[Reason]) -> Status:
     """Return the status of a run for which some reasons count.
 
-    After a substitution, a failure is evidence about another robot, just as a pass would be.
+    After a substitution, a failure is evidence about another robot, just as a pass would be. On a
+    host that is too slow, it is evidence about another rate.
     """
-    if any(reason.category is Category.SUBSTITUTION for reason in reasons):
+    if any(reason.category in (Category.SUBSTITUTION, Category.HOST_LIMIT) for reason in reasons):
         return Status.INCONCLUSIVE
     return worst(reason.status for reason in reasons)
 

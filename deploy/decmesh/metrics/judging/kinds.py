@@ -105,6 +105,8 @@ class Category(StrEnum):
 
     SUBSTITUTION = "substitution"
     """The run did not use the scenario's own code, so no other reason can make it fail."""
+    HOST_LIMIT = "host-limit"
+    """The host did not hold the rate of a realtime run, which can explain all of its failures."""
     FATAL = "fatal"
     """The body fell, the integration diverged, or a board died or crashed."""
     VIOLATION = "violation"
@@ -135,6 +137,7 @@ class Category(StrEnum):
         """Whether this is missing evidence, and not a failure."""
         return self in (
             self.SUBSTITUTION,
+            self.HOST_LIMIT,
             self.UNCONFIRMED,
             self.UNFINISHED,
             self.AT_REST,

@@ -5,6 +5,7 @@ Each failed election is attributed to the faults of the first group that has one
 1. Faults that no vote can pass: a cut between two members, a missing board that forwards the votes
    of others, a crashed election rule, crashed step firmware, a silent link. With spare links, cuts,
    total loss and missing boards count here if they leave no route that the rounds suffice for.
+   With two legs, a pause that disabled the winner comes next.
 2. Faults that kept a board from driving its joint, if all boards agreed but none was enabled.
 3. An overloaded bus.
 4. Loss, if it is frequent enough to have hit that many elections, and delay, if the rounds are too
@@ -79,6 +80,8 @@ class ElectionFailures(NamedTuple):
     text: str
     is_unprovoked: bool
     """Whether some failed without an injected fault or another warning's cause, or would have."""
+    is_due_to_misses: bool = False
+    """Whether missed deadlines alone make them unprovoked."""
 
 
 def election_failures(
@@ -87,10 +90,11 @@ def election_failures(
     bus: BusSummary | None,
     times: RealtimeTimes | None = None,
     forecast: BusForecast | None = None,
+    paused: Flags | None = None,
 ) -> ElectionFailures:
     """Name the faults that made elections fail, and the settings that `check` would change.
 
-    For one of two legs, `forecast` is its `leg_forecast`.
+    For one of two legs, `forecast` is its `leg_forecast`, and `paused` its `paused_winners`.
     """
     scenario, failed = run.scenario, _FailedElections(run, epochs)
     election = scenario.election
@@ -102,6 +106,9 @@ def election_failures(
     down = [*cuts, *(each for each in losses if each.loss == 1.0 and scenario.spare_links)]
     failed.attribute([*down, *_relays(run, absences)], only=failed.lack_a_route(down))
     failed.attribute([*rule_failures, *silences], among=every)
+    if paused is not None:
+        pause = _Suspect(Fault(0, run.end_tick, "the winner's pause for a degraded leg"))
+        failed.attribute([pause], only=paused[failed.rows])
     needs_advice = bool(failed.unexplained.any())
 
     agreed, winners = epochs.agreed()[failed.rows], epochs.enabled_boards[failed.rows]
@@ -126,21 +133,17 @@ def election_failures(
     if not fix:
         failed.attribute(_Suspect(suspect.fault, election.period_ticks) for suspect in breakdowns)
     failed.attribute(_listed_overruns(run.scenario))
-    is_unprovoked = bool(
-        failed.unexplained.any() or (fix and election_remedy(without_faults(scenario), forecast))
-    )
-    if times is not None:
-        misses = _Suspect(Fault(0, run.end_tick, "missed deadlines"))
-        failed.attribute(
-            [misses], only=_missed_deadlines(run, times, epochs.first_tick[failed.rows])
-        )
+    is_misconfigured = bool(fix and election_remedy(without_faults(scenario), forecast))
+    is_unprovoked = is_misconfigured or bool(failed.unexplained.any())
+    failed.attribute_to_misses(times)
+    is_due_to_misses = is_unprovoked and not (is_misconfigured or failed.unexplained.any())
 
     if scenario.spare_links and (down or absences):
         fix = election_remedy(_with_recorded_links(run), after_fault=True)
     rest, reported = int(failed.unexplained.sum()), [suspect.fault for suspect in breakdowns]
     unexplained = _unexplained_text(run, rest if failed.counts else None, reported) if rest else ""
     text = "; ".join(filter(None, [failed.cause_text(), fix or unexplained]))
-    return ElectionFailures(text, is_unprovoked)
+    return ElectionFailures(text, is_unprovoked, is_due_to_misses)
 
 
 def _needs_every_frame(scenario: Scenario) -> bool:
@@ -182,6 +185,12 @@ class _FailedElections:
             if 0 < (count := int(affected.sum())) <= self._elections_max(suspect):
                 self.counts[fault] += count
                 self.unexplained[during] &= ~affected
+
+    def attribute_to_misses(self, times: RealtimeTimes | None) -> None:
+        """Attribute the unexplained elections in which a realtime board missed a deadline."""
+        if times is not None:
+            misses = _Suspect(Fault(0, self._run.end_tick, "missed deadlines"))
+            self.attribute([misses], only=_missed_deadlines(self._run, times, self._first_tick))
 
     def lack_a_route(self, cuts: Iterable[_Suspect]) -> Flags | None:
         """Mark the elections whose faults no spare link bridged; None without spare links."""
