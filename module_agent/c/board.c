@@ -204,7 +204,7 @@ void board_play(board_t *board, int64_t slot) {
     bool safe = sensing_read(&board->sensing, seen_slot, &now->readings);
     if (safe) view_sense(&board->view, seen_slot, &board->sensing.selected, board->estimators.tilt);
 #if SIDEWAYS_BALANCE
-    sideways_advance(&board->sideways, slot, now, board->sensing.imu_plausible);
+    sideways_advance(&board->sideways, slot, seen_slot, now, board->sensing.imu_plausible);
 #endif
     hear(board, slot);
 

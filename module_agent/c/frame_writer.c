@@ -113,6 +113,7 @@ void write_output(board_t *board, double torque_nm, double controlled_rad) {
     if (board->view.positions[i] == OTHER_ANKLE) {
       *frame = (link_frame_t){.run_id = board->run_id, .incarnation = board->incarnation};
       ankle_report(&board->failsafe.ankle_link, board->next_slot - 1, torque_nm, frame);
+      frame->sample_tick *= PERIOD_TICKS(board->file->ticks_per_period);
     } else {
       state_link(board, i, frame);
     }

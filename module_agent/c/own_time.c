@@ -7,9 +7,12 @@
 #define EARLY_SLOTS_MAX 0.5 /* A period is played within this of its beginning. */
 #define LATE_SLOTS_MAX 1.5
 #define CATCH_UP_MAX 10
+#define LEG_BOARDS 3
 
 void time_begin(own_time_t *time, const board_file_t *file) {
-    double phase = (double)(file->boards - file->board) / (double)(file->boards + 1);
+    /* Boards wake from the top down. Two legs wake alike, each as a planar robot does. */
+    int64_t boards = has_feature(file, FEATURE_SIDEWAYS_BALANCE) ? LEG_BOARDS : file->boards;
+    double phase = (double)(boards - file->board % boards) / (double)(boards + 1);
     *time = (own_time_t){.tick_ns = (int64_t)rint(file->tick_s * 1e9), .last_slot = NO_TICK};
     time->catches_up = has_feature(file, FEATURE_CATCH_UP);
     time->period_ticks = file->ticks_per_period;

@@ -1,5 +1,6 @@
 /* The trunk's roll on its way through the boards of two legs, and the knees' use of it (S37).
- * Each board keeps the newest roll that it knows, and sends it to its neighbours. */
+ * Each board keeps the newest roll that it knows, and sends it to its neighbours.
+ * Ticks are the board's own periods here, except in frames. */
 #pragma once
 
 #include "../../protocol/arithmetic/functions.h"
@@ -13,6 +14,7 @@ typedef struct {
   const board_file_t *file; /* NULL: the board takes no part. */
   judge_t checker;
   int64_t rejected_ticks, good_ticks;
+  int64_t read_tick; /* of the last observation whose roll was checked */
   int64_t roll_tick; /* NO_TICK: no recent roll is known. */
   angle_t roll;
   int source; /* the link on which the roll arrived */
@@ -22,25 +24,22 @@ typedef struct {
 static inline void sideways_begin(sideways_t *sideways, const board_file_t *file,
                                   const sensing_t *sensing) {
   if (has_feature(file, FEATURE_SIDEWAYS_BALANCE))
-    *sideways = (sideways_t){.file = file, .checker = sensing->imu, .roll_tick = NO_TICK};
+    *sideways = (sideways_t){
+        .file = file, .checker = sensing->imu, .read_tick = NO_TICK, .roll_tick = NO_TICK};
 }
 
-/* Start a tick: drop a stale roll, and read the IMU if the board is on the trunk. */
-static inline void sideways_advance(sideways_t *sideways, int64_t tick, const seen_t *now,
-                                    bool pitch_plausible) {
-  if (sideways->file == NULL)
-    return;
-  if (tick - sideways->roll_tick > GAP_TICKS_MAX)
-    sideways->roll_tick = NO_TICK;
-  if (!now->roll.present)
-    return;
+/* Check the roll of a new observation, and keep it if it is plausible. */
+static inline void sideways_read(sideways_t *sideways, int64_t tick, int64_t seen_tick,
+                                 const seen_t *now, bool pitch_plausible) {
+  sideways->read_tick = seen_tick;
   angle_t roll = {now->roll.rad, now->roll.rad_s};
   bool failed = sideways->rejected_ticks > HELD_TICKS_MAX;
-  verdict_t verdict = judge(&sideways->checker, tick, roll.rad, roll.rad_s, now->readings.imu_rad);
+  verdict_t verdict =
+      judge(&sideways->checker, seen_tick, roll.rad, roll.rad_s, now->readings.imu_rad);
   bool good = verdict == PLAUSIBLE && pitch_plausible;
   sideways->good_ticks = good ? sideways->good_ticks + 1 : 0;
   if (good && (!failed || sideways->good_ticks >= BACK_TICKS)) {
-    sideways->roll_tick = tick;
+    sideways->roll_tick = seen_tick < tick ? seen_tick : tick;
     sideways->roll = roll;
     sideways->source = OWN_IMU;
     sideways->rejected_ticks = 0;
@@ -51,13 +50,30 @@ static inline void sideways_advance(sideways_t *sideways, int64_t tick, const se
   }
 }
 
+/* Start a tick: read the IMU if the board is on the trunk, and drop a stale roll. In realtime, one
+ * observation can serve several periods. */
+static inline void sideways_advance(sideways_t *sideways, int64_t tick, int64_t seen_tick,
+                                    const seen_t *now, bool pitch_plausible) {
+  if (sideways->file == NULL)
+    return;
+  if (now->roll.present && seen_tick != sideways->read_tick)
+    sideways_read(sideways, tick, seen_tick, now, pitch_plausible);
+  if (tick - sideways->roll_tick > GAP_TICKS_MAX)
+    sideways->roll_tick = NO_TICK;
+}
+
 /* Keep the roll of a frame if it is newer than the known one, and recent. */
 static inline void sideways_receive(sideways_t *sideways, int64_t tick, int link,
                                     const link_frame_t *frame) {
-  if (sideways->file == NULL || frame->roll_tick <= sideways->roll_tick ||
-      frame->roll_tick < tick - GAP_TICKS_MAX || frame->roll_tick >= tick)
+  const board_file_t *file = sideways->file;
+  if (file == NULL || frame->roll_tick == NO_TICK)
     return;
-  sideways->roll_tick = frame->roll_tick;
+  int64_t roll_tick = floor_div(frame->roll_tick, PERIOD_TICKS(file->ticks_per_period));
+  int64_t newest_tick = IS_REALTIME(file) ? tick : tick - 1; /* A neighbour can run first. */
+  if (roll_tick <= sideways->roll_tick || roll_tick < tick - GAP_TICKS_MAX ||
+      roll_tick > newest_tick)
+    return;
+  sideways->roll_tick = roll_tick;
   sideways->roll = (angle_t){frame->roll_rad, frame->roll_rad_s};
   sideways->source = link;
 }
@@ -67,7 +83,7 @@ static inline void sideways_send(const sideways_t *sideways, int link, link_fram
   if (sideways->file == NULL || sideways->roll_tick == NO_TICK ||
       (link == sideways->source && has_feature(sideways->file, FEATURE_COMPACT_FRAME)))
     return;
-  frame->roll_tick = sideways->roll_tick;
+  frame->roll_tick = sideways->roll_tick * PERIOD_TICKS(sideways->file->ticks_per_period);
   frame->roll_rad = sideways->roll.rad;
   frame->roll_rad_s = sideways->roll.rad_s;
 }

@@ -29,15 +29,10 @@ def unsupported_command(command: Scheduled, *, two_legs: bool = True) -> str | N
 
 
 def feature_conflicts(
-    boards: Sequence[BoardSettings],
-    *,
-    rig: RigSettings,
-    election: ElectionSettings,
-    in_realtime: bool,
+    boards: Sequence[BoardSettings], *, rig: RigSettings, election: ElectionSettings
 ) -> Iterator[str]:
     """Yield each unsupported setting, as `path: reason`."""
     features = {
-        "run.mode: realtime mode": in_realtime,
         "election.medium: a wireless election": election.air is not None,
         "board.mcu: mailbox firmware": any(board.mcu and not board.step for board in boards),
         "board.serial: a real chip": bool(rig.serial),

@@ -496,12 +496,9 @@ def _biped_conflicts(scenario: Scenario) -> Iterator[str]:
             yield f"event.{i}: {reason}"
     if scenario.body is None:
         return
-    in_realtime = scenario.realtime is not None
     # A chip that runs only a control law leaves the board's firmware on the host.
     boards = [structs.replace(one, mcu=None) if one.compiled else one for one in scenario.boards]
-    yield from feature_conflicts(
-        boards, rig=scenario.rig, election=scenario.election, in_realtime=in_realtime
-    )
+    yield from feature_conflicts(boards, rig=scenario.rig, election=scenario.election)
     yield from shape_conflicts(scenario.body, scenario.joints, scenario.structure.parents)
     if not scenario.run.free_foot:
         yield 'run.engine: two legs need "mujoco"'

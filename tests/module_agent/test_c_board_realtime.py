@@ -17,6 +17,7 @@ from protocol.wire.frames import TorqueFrame, decode
 from protocol.wire.trace import Mark, TickTrace
 from protocol.wire.trace_differences import decode_trace
 from tests import failsafe_faults
+from tests.decmesh.emulation import needs_mujoco
 from tests.module_agent.c_board import (
     LINK,
     NOTHING,
@@ -30,6 +31,7 @@ from tests.module_agent.c_board import (
 )
 from tests.module_agent.c_features import ESTIMATORS, OFF_AXIS, RING, SERVO_VARIANTS
 from tests.realtime.robot import MS, Host, RealtimeRobot
+from tests.realtime.two_legs import BENT_AND_UNEQUAL
 from tests.sim.mutants.mutant import Method, wrap_method
 
 pytestmark = [needs_compiler, pytest.mark.slow]
@@ -99,6 +101,7 @@ TIMEOUT = ["network.neighbour_timeout_ms=3", "election.incomplete=keep-last", "r
         ("lossy", Host(busy=0.05, busy_ns=12 * MS), TIMEOUT),
         ("two-arms", Host(loss=0.02), ["run.duration_s=0.3"]),
         ("paper", Host(busy=0.02, busy_ns=8 * MS, loss=0.02), failsafe_faults.SETTINGS),
+        pytest.param("biped", Host(busy=0.05, loss=0.05), BENT_AND_UNEQUAL, marks=needs_mujoco),
     ],
 )
 def test_is_bit_identical_to_the_python_board(

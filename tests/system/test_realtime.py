@@ -23,6 +23,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import Departure
 from protocol.wire.trace import TickTrace
 from tests.commands import decmesh
+from tests.decmesh.emulation import needs_mujoco
 from tests.recorded import loop_iterations, read_run, read_spool_of, replay
 from tests.system.lan import IMMOVABLE
 from tests.system.rig import TIMEOUT_S, Launched, Rig, eventually, output_of, twin_digest
@@ -112,6 +113,22 @@ def test_realtime_option_works_with_different_board_rates(tmp_path: Path) -> Non
     assert [board["rate_hz"] for board in boards.values()] == [50.0, 100.0, 200.0]
     replay_result = replay(read_spool_of(folder))
     assert (replay_result.differences, replay_result.unreplayed) == ((), 0)
+
+
+@needs_mujoco
+def test_two_legs_run_with_a_cut_and_replay(tmp_path: Path) -> None:
+    """The boards in C are compared with the Python firmware, at unequal rates."""
+    cut = "event=[{at_s=0.2, do='cut', link='left_ankle-left_knee', duration_s=0.5}]"
+    rates = "realtime.rate_hz=50", "board.left_hip.rate_hz=100", "election.period_s=0.2"
+    settings = [*IMMOVABLE, *rates, cut, "body.others=rigid", "run.duration_s=1"]
+    folder = tmp_path / "run"
+    result = decmesh("run", "biped", "--realtime", *options(*settings), "--out", str(folder))
+    assert "Traceback" not in result.stderr
+    boards = json.loads((folder / "summary.json").read_text())["realtime"]["boards"]
+    assert [board["rate_hz"] for board in boards.values()] == [50.0, 50.0, 100.0, *[50.0] * 3]
+    replay_result = replay(read_spool_of(folder))
+    assert replay_result.differences == ()
+    assert replay_result.torques > 0
 
 
 def test_slow_host_reports_its_slip_and_finishes(tmp_path: Path) -> None:

@@ -11,12 +11,14 @@ are not those of the leg. Long columns remain memory-mapped.
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
+from typing import TypeVar
 
 import numpy as np
 from msgspec import structs
 
 from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import epochs
+from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import PER_TICK, STATES, VOTE_FIELDS, Trajectory, spans
 from decmesh.tabular.columns import Floats, Integers, blockwise
 from plant_server.body.foot_state import FootState
@@ -36,6 +38,8 @@ from protocol.robot.events import (
 from protocol.robot.link_stack import LinkSchedule
 from protocol.robot.link_traces import LinkTraces
 from protocol.robot.scenario import LinkFaults, Scenario, ScenarioEvent
+
+Column = TypeVar("Column")
 
 CONTIGUOUS = ("state", "epoch", "round")
 """The analysis of elections calls `take` on these, which would copy a strided view each time."""
@@ -143,6 +147,7 @@ def leg_recording(recording: Recording, leg: int) -> Recording:
         **{name: getattr(recording, name)[:, own] for name in times},
         trajectory=run,
         epochs=epochs(run),
+        realtime=recording.realtime and _leg_times(recording.realtime, boards, others),
         links={
             (sender - boards.start, receiver - boards.start): link
             for (sender, receiver), link in recording.links.items()
@@ -153,6 +158,26 @@ def leg_recording(recording: Recording, leg: int) -> Recording:
         processes={name: use for name, use in recording.processes.items() if name not in others},
         logs={joint: log for joint, log in recording.logs.items() if joint not in others},
     )
+
+
+def _leg_times(times: RealtimeTimes, boards: range, others: set[str]) -> RealtimeTimes:
+    """Return the timing of a leg's boards, and of the links between them."""
+
+    def renumbered(by_neighbour: dict[int, Column]) -> dict[int, Column]:
+        return {i - boards.start: column for i, column in by_neighbour.items() if i in boards}
+
+    own = [
+        replace(
+            board,
+            newest_tick=renumbered(board.newest_tick),
+            neighbour_age_ms=renumbered(board.neighbour_age_ms),
+        )
+        for board in times.boards[boards.start : boards.stop]
+    ]
+    silent = (
+        link for link in times.silent_links if others.isdisjoint((link.sender, link.receiver))
+    )
+    return replace(times, boards=own, silent_links=tuple(silent))
 
 
 def sole_column(run: Trajectory, leg: int, name: str) -> Floats:

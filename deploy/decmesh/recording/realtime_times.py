@@ -69,7 +69,7 @@ class RealtimeBoardTimes:
     """Ticks in which the torque command was too old to be applied."""
     decision_ms: Floats
     """Time from the start of each epoch to the decision, on the board's clock; NaN if the board did
-    not decide, (E,).
+    not decide, (E,). Empty for a holder, which takes part in no election.
     """
 
     @property
@@ -240,6 +240,10 @@ class _TimingAnalysis:
 
             return blockwise(len(table), part)
 
+        latched = column(
+            lambda iterations: iterations.table[iterations["marks"] & Mark.LATCHED > 0]
+        )
+        latches = _Iterations(latched, scenario, board)
         return RealtimeBoardTimes(
             rate_hz=1e3 / period_ms,
             due_s=column(lambda iterations: iterations["slot"] * period_ms / 1e3),
@@ -265,11 +269,7 @@ class _TimingAnalysis:
             },
             torque_age_ms=blockwise(self._run.ticks, partial(self._torque_ages_ms, board)),
             torque_stale_ticks=self._stale_ticks(board),
-            decision_ms=self._decisions_ms(
-                _Iterations(
-                    column(lambda t: t.table[t["marks"] & Mark.LATCHED > 0]), scenario, board
-                )
-            ),
+            decision_ms=np.empty(0) if board in scenario.holders else self._decisions_ms(latches),
         )
 
     def silent_links(self, board: int, table: Integers) -> Iterator[SilentLink]:

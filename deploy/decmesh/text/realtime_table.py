@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Literal
 
 from rich.console import Group
-from rich.table import Table
+from rich.table import Column, Table
 from rich.text import Text
 
 from decmesh.metrics.network.realtime_summary import RealtimeKeys, Spread
@@ -18,15 +18,18 @@ COLUMNS: dict[str, Literal["period_ms", "busy_ms", "torque_age_ms", "decision_ms
     "torque age": "torque_age_ms",
     "decision": "decision_ms",
 }
+SHORT_NAME_MAX = 10
+"""With longer joint names, the table needs narrow gaps to fit into 80 columns."""
 
 
 def realtime_table(realtime: RealtimeKeys) -> Group:
     """Draw the `realtime` part of a summary."""
+    has_long_names = any(len(joint) > SHORT_NAME_MAX for joint in realtime["boards"])
     table = Table(
-        "board",
-        "missed",
-        *COLUMNS,
+        *(Column(name, overflow="fold") for name in ("board", "missed", *COLUMNS)),
         box=None,
+        collapse_padding=has_long_names,
+        pad_edge=not has_long_names,
         title="Realtime timing in ms (median/p99/max)",
         title_justify="left",
         title_style="bold",

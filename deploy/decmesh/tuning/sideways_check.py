@@ -42,6 +42,8 @@ def with_sideways(
 def _hindrance(scenario: Scenario, planar: Stability, *, may_execute: bool) -> str | None:
     if find_spec("mujoco") is None:
         return "it needs MuJoCo; pip install mujoco"
+    if scenario.realtime is not None:
+        return "check does not simulate realtime mode; run the scenario with a sideways push"
     is_slow = scenario.emulated or scenario.has_step_boards
     if scenario.rig.serial or (is_slow and planar.stable is None):
         return "check does not simulate this firmware; use decmesh test"

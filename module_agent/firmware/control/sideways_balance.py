@@ -7,6 +7,9 @@
 3. A roll that is more than 25 ticks old is neither used nor sent.
 4. The knee's term does not wait for the lumped delay, because it combines no samples of several
    boards, and its stability depends on a short delay.
+5. In realtime, a tick is a period of the board. One observation can serve several periods, so its
+   roll is checked once and ages from the observation on. A neighbour can run earlier in a period,
+   so a roll of the current one counts too.
 """
 
 from collections.abc import Sequence
@@ -19,7 +22,7 @@ from module_agent.firmware.links.inbox import Arrival
 from module_agent.firmware.sensing.body_view import GAP_TICKS_MAX
 from module_agent.firmware.sensing.plausibility import FINE, AngleChecker
 from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS, Sensing, imu_spec
-from protocol.wire.frames import Observation
+from protocol.wire.frames import NO_TICK, Observation
 from protocol.wire.link_frame import NO_ROLL, LinkFrame, Roll
 
 OWN_IMU = -1
@@ -34,20 +37,30 @@ class SidewaysBalance:
         spec = imu_spec(config.sensor_sheet, uneven=not config.clock.even)
         self._checker = AngleChecker(spec, tick_s=config.tick_s)
         self._rejected_ticks = self._good_ticks = 0
+        self._read_tick = NO_TICK
+        """The tick of the last observation whose roll was checked."""
+        self._age_ticks_min = 1 if config.cadence is None else 0
         self._roll = NO_ROLL
         self._source = OWN_IMU
         """The link on which the roll arrived."""
 
     def advance(self, tick: int, observation: Observation, *, pitch_plausible: bool) -> None:
-        """Start a tick: drop a stale roll, and read the IMU if the board is on the trunk."""
+        """Start a tick: read the IMU if the board is on the trunk, and drop a stale roll."""
+        if observation.roll and observation.tick != self._read_tick:
+            self._read(tick, observation, pitch_plausible=pitch_plausible)
         if tick - self._roll.tick > GAP_TICKS_MAX:
             self._roll = NO_ROLL
-        if not observation.roll:
-            return
-        roll = Roll(tick, observation.imu_roll_rad, observation.imu_roll_rad_s)
+
+    def _read(self, tick: int, observation: Observation, *, pitch_plausible: bool) -> None:
+        """Check the roll of a new observation, and keep it if it is plausible."""
+        self._read_tick = observation.tick
+        # A board that catches up has an observation from the future, which no frame may carry.
+        roll = Roll(
+            min(observation.tick, tick), observation.imu_roll_rad, observation.imu_roll_rad_s
+        )
         failed = self._rejected_ticks > HOLD_TICKS_MAX
         # A trunk does not pitch with a bit-identical roll, so the pitch is the cross-check signal.
-        verdict = self._checker.check(tick, roll.rad, roll.rad_s, observation.imu_rad)
+        verdict = self._checker.check(observation.tick, roll.rad, roll.rad_s, observation.imu_rad)
         good = verdict is FINE and pitch_plausible
         self._good_ticks = self._good_ticks + 1 if good else 0
         if good and (not failed or self._good_ticks >= RECOVERY_TICKS):
@@ -64,7 +77,8 @@ class SidewaysBalance:
 
     def receive(self, tick: int, link: int, frame: LinkFrame) -> None:
         """Keep the roll of a frame if it is newer than the known one, and recent."""
-        if frame.roll_tick > self._roll.tick and tick - GAP_TICKS_MAX <= frame.roll_tick < tick:
+        is_recent = self._age_ticks_min <= tick - frame.roll_tick <= GAP_TICKS_MAX
+        if is_recent and frame.roll_tick > self._roll.tick:
             self._roll, self._source = Roll(frame.roll_tick, frame.roll_rad, frame.roll_rad_s), link
 
     def filter(

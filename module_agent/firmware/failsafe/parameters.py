@@ -7,6 +7,7 @@ from math import sqrt
 from typing import NamedTuple
 
 from protocol.arithmetic.functions import ordered_sum
+from protocol.robot.biped import ANKLES, LEGS
 from protocol.robot.failsafe import FIRST_RULES
 from protocol.robot.hardware import GRAVITY_M_S2, FootSpec, Segment
 from protocol.robot.scenario import BoardSettings, Controls, Scenario
@@ -163,5 +164,9 @@ def _delay_s(board: BoardSettings, tick_s: float) -> float:
 def _timeout_ticks(scenario: Scenario, index: int) -> int:
     """Allow for a frame and its answer on a bus, and for the slowest board in realtime."""
     interval_ticks = 1 if scenario.bus is None else scenario.bus.every_ticks
-    period_ticks = max(board.ticks_per_period or 1 for board in scenario.boards[: index + 1])
+    awaited = set(range(index + 1))
+    if scenario.has_two_legs:  # Of the other leg, only the ankle's reports matter.
+        awaited &= {index}.union(*(leg for leg in LEGS if index in leg))
+        awaited.update(ANKLES)
+    period_ticks = max(scenario.boards[i].ticks_per_period or 1 for i in awaited)
     return TIMEOUT_TICKS * period_ticks + 2 * (interval_ticks - 1)

@@ -108,6 +108,15 @@ class MonitoredCycle(ABC):
         return lines
 
 
+def _phase(config: BoardConfig) -> float:
+    """Return the share of a period at which a board wakes: from the top down.
+
+    Two legs wake alike, each as a planar robot does, so that their torques have the same delay.
+    """
+    boards = config.boards if config.sideways is None else len(config.leg)
+    return (boards - config.index % boards) / (boards + 1)
+
+
 class Cycle(MonitoredCycle):
     """One realtime Python board from its admission on, driven by the caller's clock."""
 
@@ -118,7 +127,7 @@ class Cycle(MonitoredCycle):
         self.loop = PeriodicLoop(
             tick_ns=round(config.tick_s * 1e9),
             ticks_per_period=board.translator.ticks_per_period,
-            phase=(config.boards - config.index) / (config.boards + 1),
+            phase=_phase(config),
             catches_up=board.translator.cadence.catches_up,
         )
         self._writer = TraceWriter(

@@ -78,14 +78,21 @@ class SlotTranslator:
         return observation._replace(tick=self.slot(observation.tick), command=b"")
 
     def incoming(self, frame: LinkFrame) -> LinkFrame:
-        """Convert a received frame's sample tick to the nearest slot."""
+        """Convert a received frame's sample tick to the nearest slot, and its roll's to a slot.
+
+        The roll's tick is rounded down, so that an echo of it never looks newer than the original.
+        """
         period = self.ticks_per_period
+        if frame.roll_tick != NO_TICK:
+            frame = frame._replace(roll_tick=self.slot(frame.roll_tick))
         if frame.sample_tick == NO_TICK:
             return frame
         return frame._replace(sample_tick=(frame.sample_tick + period // 2) // period)
 
     def outgoing(self, frame: LinkFrame) -> LinkFrame:
         """Convert an outgoing frame's slots to plant ticks."""
+        if frame.roll_tick != NO_TICK:
+            frame = frame._replace(roll_tick=self.plant_tick(frame.roll_tick))
         sample_tick = frame.sample_tick
         if sample_tick != NO_TICK:
             sample_tick = self.plant_tick(sample_tick)

@@ -136,7 +136,6 @@ def test_joint_names_in_events(legs, joint, boards):
         (["board.hip_roll.servo=3"], "servo"),
         (["board.knee.lumped_delay_ms=0.3"], "board.knee.lumped_delay_ms"),
         (["body.sole_width_m=0"], "body.sole_width_m"),
-        (["run.mode=realtime"], "two legs"),
     ],
 )
 def test_an_error_names_the_key_or_the_fix(settings, words):

@@ -43,7 +43,7 @@ class ElectionKeys(TypedDict):
     """Election statistics of a board."""
 
     epochs_decided: int | None
-    """Elections that the board completed; null without elections or without its traces."""
+    """Elections that the board completed; null without elections or traces, and for a holder."""
     epochs_missed: int | None
     """Elections that the board did not complete."""
     decision_ms: Spread
@@ -194,7 +194,8 @@ def _deadlines(board: RealtimeBoardTimes) -> DeadlineKeys:
 
 
 def _elections(board: RealtimeBoardTimes, epochs: int | None) -> ElectionKeys:
-    epochs = epochs if board.traced else None
+    is_holder = bool(epochs) and not len(board.decision_ms)
+    epochs = epochs if board.traced and not is_holder else None
     decided_ms = board.decision_ms[np.isfinite(board.decision_ms)]
     return {
         "epochs_decided": None if epochs is None else len(decided_ms),

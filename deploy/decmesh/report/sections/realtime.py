@@ -13,7 +13,7 @@ from decmesh.report.charts import distributions as charts
 from decmesh.report.charts.distributions import Group, log_limits
 from decmesh.report.page import Block, Figure, PageTable, Remark, Section
 from decmesh.report.pictures import Pictures
-from decmesh.report.runs import ReportedRun, remarks
+from decmesh.report.runs import ReportedRun, by_leg, remarks
 from decmesh.report.sections.run_table import NONE, SPREAD_HEADER, run_table, spread_cells
 from decmesh.tabular.column_statistics import (
     integer_sum,
@@ -64,7 +64,7 @@ def realtime(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         *_age_figures(realtime_runs, pictures),
         *_histograms(
             "realtime-decisions",
-            [run for run in realtime_runs if run.epochs is not None],
+            [run for run in realtime_runs if run.scenario.election.enabled],
             pictures,
             lambda board: board.decision_ms,
             label="Consensus latency (ms)",
@@ -273,11 +273,12 @@ def _election_tables(
     runs: Sequence[ReportedRun], realtime_runs: Sequence[ReportedRun]
 ) -> Iterator[PageTable]:
     rows = []
-    for run in realtime_runs:
-        epochs = run.epochs
+    parts = [(run, part) for run in realtime_runs for part in by_leg([run])]
+    for run, part in parts:
+        epochs = part.epochs
         if epochs is None:
             continue
-        for index, (joint, board) in enumerate(_boards(run)):
+        for index, (joint, board) in enumerate(_boards(part)):
             decided = int(np.isfinite(board.decision_ms).sum())
             board_rounds = epochs.known_after[epochs.members[:, index], index]
             rounds = spread(board_rounds[board_rounds != NOT_KNOWN].astype(np.float64))

@@ -14,9 +14,11 @@ from module_agent.firmware.firmware import RepeatedObservationError, ReplacedErr
 from module_agent.firmware.realtime.cycle import Cycle
 from protocol.wire.frames import LinkFrame, Observation, ProtocolError, decode, encode
 from protocol.wire.trace_differences import decode_trace
+from tests.decmesh.emulation import needs_mujoco
 from tests.module_agent.c_features import ESTIMATORS, OFF_AXIS, RING, SERVO_VARIANTS
 from tests.module_agent.firmware.failsafe.runs import BRAKES, MODE, event, sensor
 from tests.realtime.robot import MS, Host, RealtimeRobot
+from tests.realtime.two_legs import BENT_AND_UNEQUAL, two_legs
 
 pytestmark = pytest.mark.skipif(not C_AVAILABLE, reason="the C extension is not built")
 
@@ -174,6 +176,25 @@ def test_long_delays_and_stalls_give_the_same_frames(missed, jitter_ms):
     )
     records, _ = PairedRobot(scenario, Host(busy=0.03, busy_ns=80 * MS)).run()
     assert records[-1].tick > 500
+
+
+@pytest.mark.slow
+@needs_mujoco
+@pytest.mark.parametrize(
+    "settings",
+    [
+        [],
+        ["realtime.missed=catch-up", "run.link_frame=compact"],
+        ['network.spare_links=["left_ankle-left_hip"]', "body.rules=1"],
+    ],
+)
+def test_two_legs_give_the_same_frames(settings):
+    scenario = two_legs(*BENT_AND_UNEQUAL, *settings)
+    robot = PairedRobot(scenario, Host(busy=0.03, busy_ns=15 * MS, loss=0.05))
+    records, _ = robot.run()
+    assert records[-1].tick == scenario.run.ticks - 1
+    for node in robot.all_boards:
+        node.cycle.flush_trace()
 
 
 def test_a_custom_controller_keeps_the_python_cycle():
