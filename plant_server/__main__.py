@@ -13,6 +13,7 @@ from queue import SimpleQueue
 
 import zenoh
 
+from plant_server.native.remote import can_run_remote
 from plant_server.process.collapse_check import collapse_line, temporary_spool
 from plant_server.process.network import PlantNetwork
 from plant_server.process.runtime import PlantOptions, PlantRuntime, assemble
@@ -147,6 +148,7 @@ def _serve(
                     emulated=scenario.emulated,
                     step_boards=scenario.has_host_logs,
                     realtime=scenario.realtime is not None,
+                    native_loop=can_run_remote(scenario),
                 )
             with _recording(scenario, options) as writer:
                 runtime = assemble(network, scenario, options, writer)

@@ -41,6 +41,9 @@ PLANT = (
     "plant_server/body/",
     "plant_server/bus/",
     "plant_server/hardware/",
+    "plant_server/process/board_processes.py",
+    "plant_server/process/lockstep_loop.py",
+    "plant_server/process/network.py",
     "plant_server/session/",
     *SHARED,
 )

@@ -103,6 +103,40 @@ refusal_t read_link_frame(const uint8_t *payload, size_t size, link_frame_t *sai
 }
 
 #if DIRECT_FRAMES
+#define OPTIONAL_TORQUE_FIELDS 4 /* up to `tolerance` */
+
+static bool read_finite(reader_t *from) {
+    double number;
+    return read_float(from, &number) && isfinite(number);
+}
+
+static bool read_optional_torque_fields(reader_t *from, uint32_t optional) {
+    uint32_t count = 0;
+    int64_t silent = 0;
+    bool read = optional < 1 || (read_array(from, &count) && count <= PAYLOAD_MAX);
+    for (uint32_t i = 0; read && i < count; i++) read = read_finite(from);
+    return read && (optional < 2 || read_int(from, &silent)) && (silent == 0 || silent == 1) &&
+           (optional < 3 || read_finite(from)) && (optional < 4 || read_finite(from));
+}
+
+bool read_valid_torque(const uint8_t *payload, size_t size, uint32_t links,
+                       torque_frame_t *torque) {
+    reader_t from;
+    link_use_t receipt;
+    uint32_t optional, count;
+    bool wrong = false;
+    refusal_t refusal =
+        open_fields(payload, size, TORQUE_FRAME_KIND, TORQUE_FRAME_FIELDS, &from, &optional);
+    bool read = refusal == FINE && optional <= OPTIONAL_TORQUE_FIELDS &&
+                read_numbers(&from, TORQUE_FRAME, TORQUE_FRAME_NUMBERS, torque, &wrong) &&
+                read_array(&from, &count) && count == links;
+    for (uint32_t i = 0; read && i < links; i++) { /* Only a bus needs `sent_bytes`. */
+        read = read_part(&from, LINK_USE, LINK_USE_FIELDS - 1, &receipt, &wrong);
+    }
+    read = read && read_optional_torque_fields(&from, optional) && from.at == from.end;
+    return read && !wrong && torque->counted < INT64_MAX; /* `read_int` saturates. */
+}
+
 bool is_out_of_range(const link_frame_t *frame) {
     bool wrong = false;
 #pragma GCC unroll 32 /* The table's entries then become constants. */

@@ -1,13 +1,19 @@
+from collections.abc import Callable
 from typing import Any
 
 def run(
     body: object,
-    boards: list[object],
+    boards: list[Any],
     plant: tuple[bytearray, ...],
     bus: tuple[bytearray, ...],
     sensor_settings: tuple[int, float, bool],
     stop_tick: int,
     detail: int,
     steps: tuple[Any, ...] = ...,
+    remote: tuple[Any, ...] = ...,
     /,
 ) -> tuple[Any, ...]: ...
+def new_gatherer() -> object: ...
+def gatherer_callback(
+    gatherer: object, board: int, enqueue: Callable[[Any], None], /
+) -> Callable[[Any], None]: ...

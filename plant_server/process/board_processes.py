@@ -146,6 +146,11 @@ class BoardProcesses:
         if failsafe != plant.config.failsafe and not self.console.launches:
             self.console.log(f"the board of {self.joints[board]} {fallback_note(failsafe)}")
 
+    @property
+    def expects_admission(self) -> bool:
+        """Whether a board may be admitted before a later tick without any further message."""
+        return bool(self._awaiting_admission or self.plugs.restarting)
+
     def admit_connected(self) -> None:
         """Admit connected boards that were requested, or that await no scheduled plug."""
         if self.plugs.hot_plug:

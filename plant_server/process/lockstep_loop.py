@@ -1,6 +1,7 @@
 """The plant's loop in lockstep: open a tick, wait for every board, close the tick.
 
 A paced run also waits for the wall clock between ticks, and handles events while it waits.
+Ordinary ticks run in C if possible (`native_ticks`); this module is their reference.
 """
 
 import time
@@ -9,7 +10,9 @@ from queue import Empty
 
 import zenoh
 
+from plant_server.native.remote import TimeLimits
 from plant_server.process.board_processes import BoardProcesses
+from plant_server.process.native_ticks import NativeTicks
 from plant_server.process.network import STALLED, Event
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.pace import Pace
@@ -26,6 +29,8 @@ longer than recording one.
 """
 WAIT_S_MAX = 1.0
 """The longest single wait on the event queue while the run is paced or paused."""
+NATIVE_WAIT_SHARE = 0.02
+"""The share of a timeout for which C waits. The timeout starts when Python continues the tick."""
 
 
 class PlantLockstepLoop:
@@ -51,16 +56,26 @@ class PlantLockstepLoop:
         adjacency = lockstep.plant.roster.adjacency
         self._order = sorted(range(len(adjacency)), key=lambda board: -len(adjacency[board]))
         """Boards with more neighbours take longer to reply, so they are served first."""
+        self._native = None
+        if (gatherer := self._network.gatherer) is not None:
+            limits = TimeLimits(HOUSEKEEPING_EVERY_S, NATIVE_WAIT_SHARE * self._check_every_s)
+            self._native = NativeTicks(lockstep, boards, gatherer, self._order, limits)
         self._housekeeping_due_s = 0.0
         self._silence = Silence()
         self._stalled: dict[int, int] = {}
         """For each stalled board, the neighbour whose frame it is waiting for."""
 
     def step(self) -> None:
-        """Wait until the next tick is due, apply its command and run it."""
+        """Wait until the next tick is due, apply its command and run it, or a block of ticks."""
         self._wait_until_due()
         self._between_ticks()
-        self._tick()
+        native = self._native
+        if native is None or (stop_tick := native.stop_tick(self._pace)) is None:
+            self._finish_tick(self._open_tick())
+        elif (opened_ns := native.run(stop_tick, self.released_s)) is not None:
+            self._finish_tick(opened_ns)
+        else:
+            self._do_housekeeping()
 
     def finish(self) -> None:
         """Log how far the run fell behind its pace, because of a slow host or board."""
@@ -106,7 +121,8 @@ class PlantLockstepLoop:
                 if boards.wait_until_connected(board):
                     boards.admit(board)
 
-    def _tick(self) -> None:
+    def _open_tick(self) -> int:
+        """Send the observations, and return the time at which that began, in ns."""
         lockstep, boards = self.lockstep, self.boards
         if lockstep.plant.tick == 0:
             self.released_s = time.monotonic()
@@ -114,6 +130,10 @@ class PlantLockstepLoop:
         opened_ns = time.monotonic_ns()
         for board, payload in lockstep.open(self._order):
             self._network.observe(board, payload)
+        return opened_ns
+
+    def _finish_tick(self, opened_ns: int) -> None:
+        lockstep, boards = self.lockstep, self.boards
         self._wait_for_answers()
         wall_times = opened_ns, tuple(boards.answered_ns), time.monotonic_ns()
         with signals_deferred:  # A run must not stop with a half-integrated tick.

@@ -11,6 +11,7 @@ from typing import Any
 
 import zenoh
 
+from plant_server.native.remote import Gatherer
 from plant_server.process.holder_probe import Peer
 from protocol.process.connections import Connections
 from protocol.process.receive_queue import BACKLOG_MAX, EVENTS_MAX, ReceiveQueue
@@ -39,6 +40,7 @@ class PlantNetwork:
 
     It subscribes to the boards' reports only if `records`, and to their traces only if `traces`.
     In `realtime`, traces are not events: they wait in a bounded buffer per board.
+    With `native_loop`, all events pass through `gatherer`.
     """
 
     def __init__(
@@ -52,6 +54,7 @@ class PlantNetwork:
         emulated: frozenset[int] = frozenset(),
         step_boards: bool = False,
         realtime: bool = False,
+        native_loop: bool = False,
     ) -> None:
         self.rig = rig.name
         self._joints = frozenset(joints)
@@ -63,6 +66,7 @@ class PlantNetwork:
         backlog_max = max(BACKLOG_MAX, 4 * len(joints))
         self.events = ReceiveQueue(self._board_of, backlog_max=backlog_max)
         """Torque frames as bare samples, and all other messages as `Event` tuples."""
+        self.gatherer = _intercept(self.events) if native_loop else None
         name = rig.name
         self.torque_keys = {keys.torque(name, joint): i for i, joint in enumerate(joints)}
         """The board index for each torque key."""
@@ -79,9 +83,8 @@ class PlantNetwork:
         self._datagrams = self._datagram_publishers(joints) if rig.datagram else []
         self._end = self._publisher(keys.end(name))
         self._unplugs = [self._publisher(keys.unplug(name, joint)) for joint in joints]
-        put = zenoh.handlers.Callback(self.events.put, indirect=False)
         self._declared = [
-            *[session.declare_subscriber(key, put) for key in self.torque_keys],
+            *self._subscribe_to_torques(),
             *[
                 session.declare_subscriber(keys.stalled(name, joint), self._enqueuer(STALLED))
                 for joint in joints
@@ -101,6 +104,11 @@ class PlantNetwork:
             *self._declare_services(),
         ]
 
+    def _subscribe_to_torques(self) -> Iterator[Any]:
+        for key, board in self.torque_keys.items():
+            put = self.events.put if self.gatherer is None else self.gatherer.on_torque(board)
+            yield self._session.declare_subscriber(key, _callback(put))
+
     def _subscribe_to_traces(self, joints: list[str], *, buffered: bool) -> Iterator[Any]:
         for joint, waiting in zip(joints, self._traces, strict=False):
             handler = _callback(waiting.append) if buffered else self._enqueuer(TRACE)
@@ -118,6 +126,11 @@ class PlantNetwork:
             ),
             alive.declare_token(keys.plant_alive(name)),
         ]
+
+    @property
+    def observation_senders(self) -> list[Callable[[bytes], None]]:
+        """For each board, the C function that `observe` calls."""
+        return [publisher.put for publisher in self._observations]
 
     def observe(self, board: int, payload: bytes) -> None:
         """Send a board its observation."""
@@ -229,6 +242,13 @@ class PlantNetwork:
             )
             for joint in joints
         ]
+
+
+def _intercept(events: ReceiveQueue) -> Gatherer:
+    """Pass a queue's events through a new gatherer, so that each ends a block of ticks in C."""
+    gatherer = Gatherer(events.put, events.empty)
+    events.put = gatherer.on_event
+    return gatherer
 
 
 def _has_subscriber(publisher: zenoh.Publisher) -> bool:

@@ -123,6 +123,14 @@ class Lockstep:
             self.departing.remove(board := min(self.departing))
             self.remove(board, "unplugged")
 
+    def resume(self, observations: Sequence[bytes], replies: Sequence[bytes | None]) -> None:
+        """Continue a tick that the native loop has opened. An absent board has empty bytes."""
+        self._observations = {board: each for board, each in enumerate(observations) if each}
+        self._answers = [None if each else b"" for each in observations]
+        for board, reply in enumerate(replies):
+            if reply:
+                self.receive_torque(board, reply)
+
     def receive_torque(self, board: int, payload: bytes) -> bool:
         """Receive a torque frame; return whether it is the board's first valid reply."""
         plant = self.plant

@@ -61,6 +61,11 @@ class Telemetry:
         if len(unread) >= UNREAD_MAX:
             self._read(board)
 
+    def extend(self, board: int, frames: list[TorqueFrame]) -> None:
+        """Evaluate the torque frames of consecutive ticks."""
+        self._unread[board] += frames
+        self._read(board)
+
     def read_buffered(self) -> None:
         """Evaluate all buffered frames. A runtime calls this while it would otherwise wait."""
         for board in range(len(self._unread)):

@@ -41,8 +41,8 @@ static void write_command(writer_t *to, const board_t *board) {
   write_bytes(to, bytes, punctual ? 0 : order.size);
 }
 
-FLATTEN void encode_observation(const board_t *board, frame_t *frame) {
-  const seen_t *now = &board->now;
+/* Without a `board`, the observation has no command. */
+static void write_observation(const seen_t *now, const board_t *board, frame_t *frame) {
   writer_t to = {frame->bytes, 0, FRAME_BYTES_MAX};
   double readings[READINGS_NUMBERS];
   memcpy(readings, &now->readings, sizeof readings);
@@ -56,7 +56,10 @@ FLATTEN void encode_observation(const board_t *board, frame_t *frame) {
   write_array(&to, READINGS_FIELDS);
   for (int i = 0; i < READINGS_NUMBERS; i++)
     write_float(&to, readings[i]);
-  write_command(&to, board);
+  if (board == NULL)
+    write_bytes(&to, "", 0);
+  else
+    write_command(&to, board);
   write_array(&to, now->neighbour_count);
   for (uint32_t i = 0; i < now->neighbour_count; i++) {
     write_array(&to, NEIGHBOUR_FIELDS);
@@ -70,4 +73,12 @@ FLATTEN void encode_observation(const board_t *board, frame_t *frame) {
     write_float(&to, now->roll.rad_s);
   }
   frame->size = write_crc32(&to);
+}
+
+FLATTEN void encode_observation(const board_t *board, frame_t *frame) {
+  write_observation(&board->now, board, frame);
+}
+
+void encode_plain_observation(const seen_t *now, frame_t *frame) {
+  write_observation(now, NULL, frame);
 }

@@ -13,3 +13,5 @@ void encode_links(board_t *board);
 void encode_torque(board_t *board);
 /* Encode the observation in `board->now` as `Plant.observation` does. Call it before the tick. */
 void encode_observation(const board_t *board, frame_t *frame);
+/* The same for a robot without a bus, whose observations need no board. */
+void encode_plain_observation(const seen_t *now, frame_t *frame);

@@ -1,3 +1,4 @@
+#include "remote.h"
 #include "step.h"
 
 #define TIPPING_EVENT (-1)
@@ -114,8 +115,10 @@ bool loop_run(loop_t *loop, int64_t stop_tick) {
   while (continues(loop, stop_tick)) {
     if (loop->steps != NULL && !step_user_boards(loop))
       break;
+    if (loop->remote != NULL && !step_remote_boards(loop))
+      break;
     log_state(loop);
-    if (loop->steps == NULL)
+    if (loop->steps == NULL && loop->remote == NULL)
       step_boards(loop);
     if (PyErr_Occurred())
       return false;

@@ -43,7 +43,8 @@ typedef struct { /* `Cable` */
   int64_t neighbour, place_there;
 } cable_t;
 
-typedef struct steps steps_t; /* `step.h` */
+typedef struct steps steps_t;   /* `step.h` */
+typedef struct remote remote_t; /* `remote.c` */
 
 enum { SENSOR_TABLES = 3 }; /* that a reading changes: boards, faults and fault memory */
 
@@ -55,7 +56,8 @@ typedef struct {
   const cable_t (*cables)[NEIGHBOURS_MAX]; /* by board; unused ones have a negative neighbour */
   joint_t *joints;
   simulated_body_t *body;
-  steps_t *steps; /* NULL without step boards. With them, `boards` has only the holders. */
+  steps_t *steps;   /* NULL without step boards. With them, `boards` has only the holders. */
+  remote_t *remote; /* NULL in an in-process run. Otherwise `boards` has no board. */
   sensors_t sensors;
   size_t sensor_bytes[SENSOR_TABLES];
   motor_t *motors;

@@ -1,4 +1,5 @@
 /* The loop for Python. Its state comes in tables (`table.py`), which it updates in place. */
+#include "remote.h"
 #include "step.h"
 
 static void take_plant(loop_t *loop, PyObject *tuple) {
@@ -64,16 +65,23 @@ static bool run_with_steps(loop_t *loop, PyObject *tables, int64_t stop_tick) {
   return !PyErr_Occurred();
 }
 
+static bool run_ticks(loop_t *loop, PyObject *steps, PyObject *remote, int64_t stop_tick) {
+  if (remote != NULL)
+    return run_remote(loop, remote, stop_tick);
+  return steps == NULL ? loop_run(loop, stop_tick) : run_with_steps(loop, steps, stop_tick);
+}
+
 static PyObject *run(PyObject *module, PyObject *arguments) {
-  PyObject *body, *boards, *plant, *bus, *steps = NULL, *result = NULL;
+  PyObject *body, *boards, *plant, *bus, *steps = NULL, *remote = NULL, *result = NULL;
   long long stop_tick;
   unsigned long long seed;
   int detail, portable;
   loop_t loop = {0};
   (void)module;
-  if (!PyArg_ParseTuple(arguments, "OO!O!O!(Kdp)Li|O!", &body, &PyList_Type, &boards, &PyTuple_Type,
-                        &plant, &PyTuple_Type, &bus, &seed, &loop.sensors.tick_s, &portable,
-                        &stop_tick, &detail, &PyTuple_Type, &steps))
+  if (!PyArg_ParseTuple(arguments, "OO!O!O!(Kdp)Li|O!O!", &body, &PyList_Type, &boards,
+                        &PyTuple_Type, &plant, &PyTuple_Type, &bus, &seed, &loop.sensors.tick_s,
+                        &portable, &stop_tick, &detail, &PyTuple_Type, &steps, &PyTuple_Type,
+                        &remote))
     return NULL;
   loop.body = PyCapsule_GetPointer(body, SIMULATED_BODY_CAPSULE);
   if (loop.body == NULL)
@@ -93,15 +101,17 @@ static PyObject *run(PyObject *module, PyObject *arguments) {
   take_plant(&loop, plant);
   if (PyTuple_GET_SIZE(bus) > 0)
     take_bus(&loop, bus);
-  if (!PyErr_Occurred() &&
-      (steps == NULL ? loop_run(&loop, stop_tick) : run_with_steps(&loop, steps, stop_tick)))
+  if (!PyErr_Occurred() && run_ticks(&loop, steps, remote, stop_tick))
     result = results(&loop);
   for (int i = 0; i < LOGS; i++)
     Py_XDECREF(loop.logs[i].object);
   return result;
 }
 
-static PyMethodDef METHODS[] = {{"run", run, METH_VARARGS, NULL}, {0}};
+static PyMethodDef METHODS[] = {{"run", run, METH_VARARGS, NULL},
+                                {"new_gatherer", new_gatherer, METH_NOARGS, NULL},
+                                {"gatherer_callback", gatherer_callback, METH_VARARGS, NULL},
+                                {0}};
 static struct PyModuleDef MODULE = {PyModuleDef_HEAD_INIT, .m_name = "loop_core", .m_size = -1,
                                     .m_methods = METHODS};
 

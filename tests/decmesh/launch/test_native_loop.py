@@ -329,6 +329,10 @@ from tests.decmesh.launch import test_native_lines as lines
 for seed in (0, 1, 3, 6):
     if not (scenario := lines.wired_scenario(seed)).run.free_foot:
         assert lines.compare(scenario, Random(seed))["native ticks"]
+from tests.decmesh.launch import test_native_remote as remote
+for seed in range(2000, 2004):
+    assert remote.fuzz(seed, 500)["native ticks"]
+remote.test_replies_from_another_thread_wake_the_loop()
 """
 
 
