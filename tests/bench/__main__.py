@@ -23,6 +23,7 @@ from tests.bench import (
     growth,
     in_c,
     lines,
+    lockstep_goals,
     loss,
     passing_claims,
     path,
@@ -54,6 +55,7 @@ from tests.bench.table import comparison_table, footnotes, markdown, result_tabl
 GROUPS = {
     "systems": same_job.group,
     "decmesh": decmesh_job.group,
+    "lockstep": lockstep_goals.group,
     "twin": twin.group,
     "ticks": ticks.group,
     "ring": spare_links.group,

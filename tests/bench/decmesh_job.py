@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 from decmesh.launch.rigs import claim
 from decmesh.scenario.load import load
 from module_agent.backend import BACKEND_VARIABLE
+from protocol.edits import LOOP_VARIABLE
 from protocol.robot.scenario import Scenario, canonical
 from tests.bench.children import Children
 from tests.bench.in_checkout import measure_in
@@ -46,6 +47,8 @@ class Rig(NamedTuple):
         wrapper = ["tests.bench.instrumented", str(self.setup.folder), str(role)]
         command = [sys.executable, "-m", *(wrapper if self.instrumented else []), module, *argv]
         environment = {BACKEND_VARIABLE: str(self.setup.options.get("boards", "c"))}
+        if self.setup.options.get("marks"):  # They are taken in methods that C does not call.
+            environment[LOOP_VARIABLE] = "python"
         self.children.start(name, command, environment)
 
 

@@ -127,11 +127,14 @@ def _run_ticks(scenario: Any, detail: str) -> int:
     return plant.tick
 
 
-def _recorded_processes(warm_up: str, ticks: str) -> dict[str, float]:
+def _recorded_processes(warm_up: str, ticks: str, name: str = "paper") -> dict[str, float]:
     """Run the checkout's own benchmark of a recorded run in processes."""
     module = import_module(f"tests.bench.{'ours' if _has_old_layout() else 'decmesh_job'}")
     settings = import_module("tests.bench.registry").FULL
-    return module.lockstep(settings._replace(warm_up=int(warm_up), ticks=int(ticks)), recorded=True)
+    settings = settings._replace(warm_up=int(warm_up), ticks=int(ticks))
+    duration = f"run.duration_s={(settings.warm_up + settings.ticks) / 1000}"
+    scenario = _module("scenario.load", "scenario_file.load").load(name, [duration])
+    return module.lockstep(settings, recorded=True, scenario=scenario)
 
 
 def _study(name: str, variation: str, seeds: str, *settings: str) -> dict[str, float]:

@@ -1,9 +1,9 @@
-"""A wrapper that runs a decmesh process and measures its CPU time and, in the plant, every tick.
+"""A wrapper that runs a decmesh process and measures its CPU time and its ticks.
 
     python -m tests.bench.instrumented FOLDER ROLE MODULE ARGUMENT ...
 
-The program itself is unchanged. The wrapper hooks the end of each tick through `Console.show` and
-`BoardTiming.ticked`. Options in `Place` can override transport settings:
+The program itself is unchanged. The wrapper hooks the end of each block of ticks through
+`Console.show` and `BoardTiming.ticked`. Options in `Place` can override transport settings:
 
     lowlatency      false: with priorities and fragmentation
     link            "unixsock-stream" instead of tcp
@@ -32,46 +32,70 @@ MODULES = ("plant_server", "module_agent")
 
 
 class TickTimer:
-    """The CPU time from the first timed tick to the last, and the time at which each ended."""
+    """The wall and CPU time of the timed ticks, from clock readings at the ends of blocks.
+
+    The measurement starts at the last reading of the warm-up, and is scaled to the timed ticks.
+    """
 
     def __init__(self, setup: JobSetup) -> None:
-        self.first, self.last = setup.warm_up, setup.warm_up + setup.ticks - 1
-        self.cpu_s = 0.0
-        self.stamps_ns: list[int] = []
+        self.setup = setup
+        self.last = setup.warm_up + setup.ticks - 1
+        self.figures = {"cpu_s": 0.0}
+        self._start: tuple[int, float, float] | None = None
 
-    def end_of_tick(self, tick: int) -> None:
-        """Record the end of a tick."""
-        if tick >= self.first - 1:
-            self.stamps_ns.append(time.perf_counter_ns())
-        if tick == self.first - 1:
-            self.cpu_s = -time.process_time()
+    def end_of_block(self, tick: int) -> None:
+        """Read the clocks if the tick that has just ended is in the warm-up, or is the last."""
+        if self._start is None or tick < self.setup.warm_up:
+            self._start = tick, time.perf_counter(), time.process_time()
+            self.begin()
         elif tick == self.last:
-            self.cpu_s += time.process_time()
+            start_tick, wall_s, cpu_s = self._start
+            scale = self.setup.ticks / (tick - start_tick)
+            self.figures = {
+                "ticks_per_s": (tick - start_tick) / (time.perf_counter() - wall_s),
+                "cpu_s": scale * (time.process_time() - cpu_s),
+            }
+            self.end(scale)
+
+    def begin(self) -> None:
+        """Take further readings at the start."""
+
+    def end(self, scale: float) -> None:
+        """Take further readings at the end. `scale` converts a total to the timed ticks."""
 
 
-class PlantTickTimer(TickTimer):
-    """The plant's timer, which also samples the board processes listed in the file `BOARDS`."""
+class BoardTickTimer(TickTimer):
+    """A board's timer, which also has the percentiles of the intervals between observations."""
 
     def __init__(self, setup: JobSetup) -> None:
         super().__init__(setup)
-        self.folder = setup.folder
+        self.stamps_ns: list[int] = []
+
+    def end(self, scale: float) -> None:  # noqa: ARG002 - percentiles need no scale
+        self.figures |= tick_figures(self.stamps_ns[-self.setup.ticks - 1 :])
+
+
+class PlantTickTimer(TickTimer):
+    """The plant's timer, which also samples the board processes listed in `BOARD_PIDS_FILE`."""
+
+    def __init__(self, setup: JobSetup) -> None:
+        super().__init__(setup)
         self.before: list[ProcessUsage] = []
 
-    def end_of_tick(self, tick: int) -> None:
-        """Record the end of a tick; sample the boards before the first and after the last."""
-        super().end_of_tick(tick)
-        if tick in (self.first - 1, self.last) and (self.folder / BOARD_PIDS_FILE).exists():
-            now = [
-                process_usage(pid)
-                for pid in json.loads((self.folder / BOARD_PIDS_FILE).read_bytes())
-            ]
-            pairs = zip(now, self.before or now, strict=True)
+    def begin(self) -> None:
+        self.before = self._sample_boards()
+
+    def end(self, scale: float) -> None:
+        if self.before:
             usages = [
-                ProcessUsage(usage.cpu_s - before.cpu_s, usage.resident_mb)
-                for usage, before in pairs
+                ProcessUsage(scale * (usage.cpu_s - before.cpu_s), usage.resident_mb)
+                for usage, before in zip(self._sample_boards(), self.before, strict=True)
             ]
-            (self.folder / USAGE_FILE).write_text(json.dumps(usages))
-            self.before = now
+            (self.setup.folder / USAGE_FILE).write_text(json.dumps(usages))
+
+    def _sample_boards(self) -> list[ProcessUsage]:
+        path = self.setup.folder / BOARD_PIDS_FILE
+        return [*map(process_usage, json.loads(path.read_bytes()))] if path.exists() else []
 
 
 def main() -> None:
@@ -81,8 +105,7 @@ def main() -> None:
     knobs.apply(setup.options, role, 1 + setup.boards)
     _set_transport(setup)
     marks = Marks(role) if setup.options.get("marks") else None
-    timer = PlantTickTimer(setup) if role == PLANT else TickTimer(setup)
-    _watch_plant(timer) if role == PLANT else _watch_board(timer)
+    timer = _watch_plant(setup) if role == PLANT else _watch_board(setup)
     assert module in MODULES
     sys.argv = [module, *sys.argv[4:]]
     # A board exits with os._exit, which would skip writing the figures.
@@ -92,31 +115,34 @@ def main() -> None:
     finally:
         if marks is not None:
             marks.write(setup, role)
-        tick_statistics = tick_figures(timer.stamps_ns) if role == PLANT else {}
-        write_figures(setup, role, {"cpu_s": timer.cpu_s, **tick_statistics})
+        write_figures(setup, role, timer.figures)
 
 
-def _watch_plant(timer: TickTimer) -> None:
-    show = Console.show
+def _watch_plant(setup: JobSetup) -> TickTimer:
+    show, timer = Console.show, PlantTickTimer(setup)
 
     def timed_show(console: Console, tick: int, released_s: float | None) -> None:
         show(console, tick, released_s)
-        timer.end_of_tick(tick)
+        timer.end_of_block(tick)
 
     patch.object(Console, "show", timed_show).start()
+    return timer
 
 
-def _watch_board(timer: TickTimer) -> None:
-    ticked, edges = BoardTiming.ticked, (timer.first - 1, timer.last)
+def _watch_board(setup: JobSetup) -> TickTimer:
+    ticked, timer = BoardTiming.ticked, BoardTickTimer(setup)
 
     def timed_ticked(
         timing: BoardTiming, tick: int, taken_ns: int, decided_ns: int, sent_ns: int
     ) -> bool:
-        if tick in edges:
-            timer.end_of_tick(tick)
-        return ticked(timing, tick, taken_ns, decided_ns, sent_ns)
+        is_full = ticked(timing, tick, taken_ns, decided_ns, sent_ns)
+        timer.stamps_ns.append(taken_ns)
+        if is_full or tick == timer.last or len(timer.stamps_ns) == 1:
+            timer.end_of_block(tick)
+        return is_full
 
     patch.object(BoardTiming, "ticked", timed_ticked).start()
+    return timer
 
 
 def _set_transport(setup: JobSetup) -> None:
