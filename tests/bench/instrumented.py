@@ -3,7 +3,8 @@
     python -m tests.bench.instrumented FOLDER ROLE MODULE ARGUMENT ...
 
 The program itself is unchanged. The wrapper hooks the end of each block of ticks through
-`Console.show` and `BoardTiming.ticked`. Options in `Place` can override transport settings:
+`PlantLockstepLoop.step` and `BoardTiming.ticked`. Options in `Place` can override transport
+settings:
 
     lowlatency      false: with priorities and fragmentation
     link            "unixsock-stream" instead of tcp
@@ -22,7 +23,7 @@ from unittest.mock import patch
 
 import protocol.wire.wiring
 from module_agent.firmware.timing import BoardTiming
-from plant_server.process.console import Console
+from plant_server.process.lockstep_loop import PlantLockstepLoop
 from tests.bench import knobs
 from tests.bench.job import PLANT, JobSetup, tick_figures, write_figures
 from tests.bench.marks import Marks
@@ -119,13 +120,13 @@ def main() -> None:
 
 
 def _watch_plant(setup: JobSetup) -> TickTimer:
-    show, timer = Console.show, PlantTickTimer(setup)
+    step, timer = PlantLockstepLoop.step, PlantTickTimer(setup)
 
-    def timed_show(console: Console, tick: int, released_s: float | None) -> None:
-        show(console, tick, released_s)
-        timer.end_of_block(tick)
+    def timed_step(loop: PlantLockstepLoop) -> None:
+        step(loop)
+        timer.end_of_block(loop.lockstep.plant.tick - 1)
 
-    patch.object(Console, "show", timed_show).start()
+    patch.object(PlantLockstepLoop, "step", timed_step).start()
     return timer
 
 
