@@ -2,6 +2,7 @@
 
 import json
 from functools import cache
+from itertools import product
 
 import numpy as np
 import pytest
@@ -9,6 +10,7 @@ from typer.testing import CliRunner
 
 from decmesh.cli.application import app
 from decmesh.live.recorded_run import RecordedRun
+from decmesh.live.recorded_timeline import recorded_routes
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.report.page import PageTable
@@ -21,6 +23,7 @@ from protocol.robot.sensors import Readings
 from protocol.wire.frames import Observation
 from protocol.wire.link_frame import NO_ROLL
 from tests.decmesh.emulation import needs_mujoco
+from tests.decmesh.live.test_timeline import follow_growing_spool, get
 from tests.decmesh.recordings import read_back
 from tests.decmesh.report.pages import page_of
 from tests.module_agent.firmware.failsafe.bent_knee_plans import pushed
@@ -36,10 +39,15 @@ LEG_JOINTS = [f"{side}_{joint}" for side in ("left", "right") for joint in ("ank
 
 
 @cache
-def unplugged_leader():
+def unplugged_leader_spool():
     """The left hip leans most, so it leads when it is unplugged."""
     event = "event=[{at_s=0.05, do='unplug', joint='left_hip', duration_s=0.2}]"
-    return read_back(RealtimeRobot(two_legs("run.duration_s=0.5", event)).spool())
+    return RealtimeRobot(two_legs("run.duration_s=0.5", event)).spool()
+
+
+@cache
+def unplugged_leader():
+    return read_back(unplugged_leader_spool())
 
 
 def test_replay_is_identical_with_unequal_rates_link_faults_and_hot_plug():
@@ -137,6 +145,30 @@ def test_report_and_playback_show_both_legs():
     assert [row[0] for row in tables["Elections and consensus latency (ms)"].rows] == LEG_JOINTS
     assert len(tables["Deadlines"].rows) == 12
     assert RecordedRun("biped", unplugged_leader()).at(300)
+
+
+def test_the_live_page_shows_the_elections_of_the_recording(tmp_path, monkeypatch):
+    live, cells = follow_growing_spool(unplugged_leader_spool(), tmp_path, monkeypatch)
+    recorded = recorded_routes([RecordedRun("biped", unplugged_leader())])
+    assert len(cells) >= 8
+    for leg, number in product((0, 1), range(4)):
+        actual, expected = (get(each, "epoch", number=number, leg=leg) for each in (live, recorded))
+        assert actual["messages"]
+        assert actual == expected
+
+
+def test_a_cut_between_the_ankles_loses_no_vote_and_one_in_a_leg_does():
+    cuts = (
+        "event=[{at_s=0, do='cut', link='left_ankle-right_ankle', duration_s=0.09},"
+        " {at_s=0.09, do='cut', link='right_ankle-right_knee'}]"
+    )
+    recording = read_back(RealtimeRobot(two_legs("run.duration_s=0.2", cuts)).spool())
+    routes = recorded_routes([RecordedRun("biped", recording)])
+    for number, expected in enumerate([set(), {(0, 1), (1, 0)}]):
+        messages = get(routes, "epoch", number=number, leg=1)["messages"]
+        lost = {(each["sender"], each["receiver"]) for each in messages if each["status"] == "lost"}
+        assert messages
+        assert lost == expected
 
 
 def test_check_names_the_test_that_it_omits():

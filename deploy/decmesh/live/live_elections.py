@@ -28,7 +28,7 @@ from decmesh.metrics.network.time_to_leader import correct_decisions
 from decmesh.metrics.posture.indices import NEVER, count_elections
 from decmesh.recording.chunk import NO_FRAME
 from decmesh.recording.epochs import epochs
-from decmesh.recording.legs import leg_scenario
+from decmesh.recording.legs import leg_scenario, receipt_shifts
 from decmesh.recording.receipts import receipt_columns
 from decmesh.recording.trajectory import Trajectory, frame_columns, frame_sources
 from protocol.robot.events import Admission, BoardFault, Event
@@ -54,6 +54,7 @@ class LiveElections:
         first = self._boards.start
         self._neighbours = [[i - first for i in scenario.adjacency[own]] for own in self._boards]
         """In the order of each board's receipts, which includes the other ankle."""
+        self._receipt_shifts = receipt_shifts(scenario, leg)
         scenario = leg_scenario(scenario, leg) if scenario.has_two_legs else scenario
         self.cells: deque[EpochCell] = deque(maxlen=CELLS_KEPT)
         self.failed = 0
@@ -144,6 +145,7 @@ class LiveElections:
         columns = frame_columns(frames, frame_sources(scenario), size)
         if scenario.realtime is not None:
             columns |= receipt_columns(frames, [NO_FRAME] * size)
+            columns["receipts"] >>= self._receipt_shifts
         index, zeros = np.array(rows), np.zeros((len(rows) + 1, size))
         picked: dict[str, Any] = {name: column[index] for name, column in columns.items()}
         return Trajectory(

@@ -19,6 +19,7 @@ from msgspec import structs
 from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import epochs
 from decmesh.recording.realtime_times import RealtimeTimes
+from decmesh.recording.receipts import RECEIPT_FIELDS
 from decmesh.recording.trajectory import PER_TICK, STATES, VOTE_FIELDS, Trajectory, spans
 from decmesh.tabular.columns import Floats, Integers, blockwise
 from plant_server.body.foot_state import FootState
@@ -116,11 +117,15 @@ def leg_trajectory(run: Trajectory, leg: int) -> Trajectory:
     boards, stance = LEGS[leg], run.stance
     assert stance is not None
     own, scenario = slice(boards.start, boards.stop), leg_scenario(run.scenario, leg)
-    names = [name for name in (*STATES, *PER_TICK, *VOTE_FIELDS) if getattr(run, name) is not None]
+    fields = *STATES, *PER_TICK, *VOTE_FIELDS, *RECEIPT_FIELDS
+    names = [name for name in fields if getattr(run, name) is not None]
     columns = {name: getattr(run, name)[:, own] for name in names}
     for name in CONTIGUOUS:
         columns[name] = blockwise(run.ticks, partial(_contiguous, columns[name]))
     columns["candidate"] = blockwise(run.ticks, partial(_candidates, columns["candidate"], boards))
+    if (receipts := columns.get("receipts")) is not None:
+        shifts = receipt_shifts(run.scenario, leg)
+        columns["receipts"] = blockwise(run.ticks, lambda block: receipts[block] >> shifts)
     sole = stance[:, FOOT_COLUMNS[leg]]
     events = [(tick, mine) for tick, event in run.events if (mine := _leg_event(event, boards))]
     return replace(
@@ -134,6 +139,15 @@ def leg_trajectory(run: Trajectory, leg: int) -> Trajectory:
         bus=None,
         undriven=tuple(joint for joint in run.undriven if joint.joint in scenario.joints),
     )
+
+
+def receipt_shifts(scenario: Scenario, leg: int) -> Integers:
+    """Return the number of bits that precede the leg's own links in each board's receipts.
+
+    The right ankle's first link leads to the left ankle, which a leg's view omits.
+    """
+    boards = scenario.legs[leg]
+    return np.array([sum(i < boards.start for i in scenario.adjacency[own]) for own in boards])
 
 
 def leg_recording(recording: Recording, leg: int) -> Recording:

@@ -26,7 +26,8 @@ def realtime_table(realtime: RealtimeKeys) -> Group:
     """Draw the `realtime` part of a summary."""
     has_long_names = any(len(joint) > SHORT_NAME_MAX for joint in realtime["boards"])
     table = Table(
-        *(Column(name, overflow="fold") for name in ("board", "missed", *COLUMNS)),
+        Column("board", no_wrap=True),
+        *(Column(name, overflow="fold") for name in ("missed", *COLUMNS)),
         box=None,
         collapse_padding=has_long_names,
         pad_edge=not has_long_names,
