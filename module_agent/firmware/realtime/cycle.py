@@ -113,7 +113,7 @@ def _phase(config: BoardConfig) -> float:
 
     Two legs wake alike, each as a planar robot does, so that their torques have the same delay.
     """
-    boards = config.boards if config.sideways is None else len(config.leg)
+    boards = config.boards if config.sideways is None or config.leg is None else len(config.leg)
     return (boards - config.index % boards) / (boards + 1)
 
 
