@@ -25,6 +25,10 @@ static inline double arithmetic_exp(bool portable, double x) {
   return portable ? portable_exp(x) : exp(x);
 }
 
+static inline double arithmetic_log(bool portable, double x) {
+  return portable ? portable_log(x) : log(x);
+}
+
 /* The rounding error of x * x, exactly (Dekker 1971). */
 static inline double arithmetic_square_error(double x) {
   double scaled = x * (0x1p27 + 1.0), high = scaled - (scaled - x), low = x - high;

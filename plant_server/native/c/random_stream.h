@@ -22,6 +22,6 @@ static inline double random_normal(random_stream_t stream, int64_t purpose, bool
   const double pi = 3.141592653589793;
   uint64_t bits = random_bits(stream, purpose);
   double uniform = (double)((bits >> 32) + 1) * 0x1p-32;
-  double radius = sqrt(-2.0 * (portable ? portable_log(uniform) : log(uniform)));
+  double radius = sqrt(-2.0 * arithmetic_log(portable, uniform));
   return radius * arithmetic_cos(portable, 2.0 * pi * ((double)(bits & 0xFFFFFFFF) * 0x1p-32));
 }

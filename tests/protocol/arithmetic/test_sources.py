@@ -40,6 +40,7 @@ EXEMPT = {
 }
 INTEGER_SUMS = {
     "plant_server/__main__.py": 1,
+    "plant_server/native/remote.py": 1,
     "plant_server/process/realtime_loop.py": 3,
     "protocol/wire/trace_differences.py": 2,
     "plant_server/bus/frame_times.py": 1,
