@@ -174,8 +174,9 @@ def event_context_of(scenario: Scenario) -> EventContext:
 def _has_reorder(scenario: Scenario) -> bool:
     """Return whether a link reorders frames by itself, and not as a part of its jitter."""
     commands = (event.command for event in scenario.events)
-    changes = [*scenario.link_faults, *(each for each in commands if isinstance(each, LinkChange))]
-    return any("reorder" in each.changes and "jitter_ticks" not in each.changes for each in changes)
+    changes = [each.changes for each in commands if isinstance(each, LinkChange)]
+    changes += (each.changes for each in scenario.link_faults)
+    return any("reorder" in each and "jitter_ticks" not in each for each in changes)
 
 
 def _validate_and_resolve(
