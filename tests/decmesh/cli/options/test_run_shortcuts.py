@@ -19,7 +19,6 @@ from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import Scenario, ScenarioError
-from tests.decmesh.emulation import needs_mujoco
 
 
 def loaded(source: str, *settings: str, **options: str) -> Scenario:
@@ -79,8 +78,7 @@ def test_an_error_names_the_option(
 @pytest.mark.parametrize(
     ("argv", "message"),
     [
-        pytest.param("run biped --rate 500", "^--rate 500: realtime mode", marks=needs_mujoco),
-        pytest.param("run biped --realtime", "^--realtime: realtime mode", marks=needs_mujoco),
+        ("run paper --rate 300", "^--rate 300: a period of"),
         ("run can-fd --rate 500", r"^can-fd with --rate changed: bus: .*; omit --rate or remove"),
         ("run cortex-m --realtime --rate 100", "; omit --realtime and --rate, or "),
         ("run can-fd --rate 500 --loss 1% --delay 2ms", "^can-fd with --rate, --loss, --delay "),
@@ -93,6 +91,15 @@ def test_an_error_names_no_setting_that_was_not_typed(argv: str, message: str) -
     with pytest.raises(ScenarioError, match=message) as caught:
         app(argv.split(), standalone_mode=False)
     assert not re.search(r"--set|run\.mode|run\.seed|rate_hz|link\.", str(caught.value))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("option", ["--rate 500", "--realtime"])
+def test_an_error_about_the_mode_names_its_option(option: str, tmp_path: Path) -> None:
+    app(["firmware", str(tmp_path / "own"), "--template", "minimal"], standalone_mode=False)
+    with pytest.raises(ScenarioError, match=f"^{option}: ") as caught:
+        app(["run", str(tmp_path / "own/robot.toml"), *option.split()], standalone_mode=False)
+    assert not re.search(r"--set|run\.mode|rate_hz", str(caught.value))
 
 
 def test_a_typed_setting_keeps_its_name_and_its_advice() -> None:
