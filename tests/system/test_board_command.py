@@ -1,6 +1,7 @@
 """Boards that are started by hand: finding their plant, `status --wait` and unplugging."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -57,7 +58,7 @@ def test_a_timeout_names_the_missing_boards(make_rig):
     rig = make_rig("event=[]", source="add-module")
     rig.plant()
     hip = rig.board("hip")
-    eventually(lambda: "waiting for knee\n" in output_of(hip))
+    eventually(lambda: re.search(r"waiting for knee \(\S+ connection refused\)\n", output_of(hip)))
     result = decmesh("status", "--wait", "--timeout=2s", "--rig", rig.address)
     assert result.returncode == ExitCode.PEER_LOST
     assert result.stderr.endswith("ankle, knee\n")
