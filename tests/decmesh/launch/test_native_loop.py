@@ -329,6 +329,11 @@ from tests.decmesh.launch import test_native_lines as lines
 for seed in (0, 1, 3, 6):
     if not (scenario := lines.wired_scenario(seed)).run.free_foot:
         assert lines.compare(scenario, Random(seed))["native ticks"]
+from tests.decmesh.recording import test_replay_step_blocks as replay
+for seed in (0, 1, 3, 6):
+    if not (scenario := lines.wired_scenario(seed)).run.free_foot:
+        assert replay.compare(replay.shortened(scenario))["c"]
+replay.test_a_broadcast_of_more_frames_than_an_inbox_holds()
 from tests.decmesh.launch import test_native_remote as remote
 for seed in range(2000, 2004):
     assert remote.fuzz(seed, 500)["native ticks"]
