@@ -119,3 +119,22 @@ def test_only_deadlines_missed_during_an_election_are_its_cause():
     times = replace(times, boards=between)
     text = election_failures(recording.trajectory, recording.epochs, None, times).text
     assert text.startswith("the cause is unknown")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(4))
+def test_a_stalled_plant_explains_the_elections_that_safe_boards_miss(seed):
+    host = Host(seed=seed, stall=0.01, busy_ns=80 * MS)
+    recording = recorded(realtime("run.duration_s=1.5"), host)
+    failures = election_failures(recording.trajectory, recording.epochs, None, recording.realtime)
+    assert "gaps in the plant's observations" in failures.text
+    assert "unknown" not in failures.text
+    assert failures.is_due_to_misses
+
+
+@pytest.mark.slow
+def test_a_punctual_plant_is_not_blamed_for_failed_elections():
+    recording = recorded(realtime("run.duration_s=1", 'link=[{link="all", loss=0.6}]'))
+    failures = election_failures(recording.trajectory, recording.epochs, None, recording.realtime)
+    assert "loss" in failures.text
+    assert "gaps" not in failures.text

@@ -1,7 +1,7 @@
 """The timing of a realtime run for the terminal: a row for each board, and a conclusion."""
 
-from collections.abc import Iterator
-from typing import Literal
+from collections.abc import Iterable, Iterator
+from typing import Literal, cast
 
 from rich.console import Group
 from rich.table import Column, Table
@@ -20,6 +20,10 @@ COLUMNS: dict[str, Literal["period_ms", "busy_ms", "torque_age_ms", "decision_ms
 }
 SHORT_NAME_MAX = 10
 """With longer joint names, the table needs narrow gaps to fit into 80 columns."""
+WHOLE_MS = 10.0
+"""Times from this one on are shown without a decimal."""
+NAMED_BOARDS_MAX = 3
+"""If more boards were slow, the conclusion only counts them; the table has the details."""
 
 
 def realtime_table(realtime: RealtimeKeys) -> Group:
@@ -64,6 +68,9 @@ def verdict(realtime: RealtimeKeys) -> str:
         if (share := board["missed_share"] or 0.0) > MISSED_SHARE_MAX
     }
     problems = [f"{joint} missed {share:.1%} of its deadlines" for joint, share in slow.items()]
+    if len(slow) > NAMED_BOARDS_MAX:
+        shares = f"{min(slow.values()):.1%} to {max(slow.values()):.1%}"
+        problems = [f"{len(slow)} boards missed {shares} of their deadlines"]
     if realtime["slipped_s"]:
         problems.append(f"the plant slipped {realtime['slipped_s']:.2f} s behind the wall clock")
     stale = sum(board["torque_stale_ticks"] for board in boards.values())
@@ -92,4 +99,8 @@ def verdict(realtime: RealtimeKeys) -> str:
 
 
 def _spread(spread: Spread) -> str:
-    return "/".join("-" if value is None else f"{value:.1f}" for value in spread.values())
+    """Format median, p99 and maximum with two significant digits, so that a row fits one line."""
+    values = cast("Iterable[float | None]", spread.values())
+    return "/".join(
+        "-" if ms is None else f"{ms:.{int(round(ms, 1) < WHOLE_MS)}f}" for ms in values
+    )

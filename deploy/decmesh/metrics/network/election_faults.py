@@ -12,7 +12,8 @@ Each failed election is attributed to the faults of the first group that has one
    few for it.
 5. A cut or a missing board shortly before the election. This needs a built-in rule.
 6. A crashed or unresponsive board, or a silent link, during the election or the one before.
-7. In realtime, a deadline that a board missed during the election.
+7. In realtime, a deadline that a board missed during the election, or a gap in the plant's
+   observations that left a board without readings.
 
 Pushes and duplicated frames are never named. Faults of one group can share an election.
 """
@@ -48,6 +49,7 @@ from decmesh.stability.election_network import epoch_timing, loss_rate
 from decmesh.stability.rounds import election_remedy, has_built_in_rounds
 from decmesh.tabular.column_statistics import matching_spans
 from decmesh.tabular.columns import Flags, Integers, blocks
+from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS
 from protocol.robot.events import PERFECT, Admission, BoardFault, LinkCommand, LinkParameters
 from protocol.robot.link_traces import LinkTraces
 from protocol.robot.network import diameter, routes_from, without_links
@@ -81,7 +83,7 @@ class ElectionFailures(NamedTuple):
     is_unprovoked: bool
     """Whether some failed without an injected fault or another warning's cause, or would have."""
     is_due_to_misses: bool = False
-    """Whether missed deadlines alone make them unprovoked."""
+    """Whether missed deadlines of boards and plant alone make them unprovoked."""
 
 
 def election_failures(
@@ -187,10 +189,12 @@ class _FailedElections:
                 self.unexplained[during] &= ~affected
 
     def attribute_to_misses(self, times: RealtimeTimes | None) -> None:
-        """Attribute the unexplained elections in which a realtime board missed a deadline."""
+        """Attribute the unexplained elections in which a realtime board or the plant was late."""
         if times is not None:
             misses = _Suspect(Fault(0, self._run.end_tick, "missed deadlines"))
             self.attribute([misses], only=_missed_deadlines(self._run, times, self._first_tick))
+            gaps = _Suspect(Fault(0, self._run.end_tick, "gaps in the plant's observations"))
+            self.attribute([gaps], only=_lacked_observations(self._run, times, self._first_tick))
 
     def lack_a_route(self, cuts: Iterable[_Suspect]) -> Flags | None:
         """Mark the elections whose faults no spare link bridged; None without spare links."""
@@ -359,6 +363,20 @@ def _missed_deadlines(run: Trajectory, times: RealtimeTimes, first_tick: Integer
                 affected = np.searchsorted(decision_tick, start), np.searchsorted(first_tick, end)
                 missed[slice(*affected)] = True
     return missed
+
+
+def _lacked_observations(run: Trajectory, times: RealtimeTimes, first_tick: Integers) -> Flags:
+    """Return whether a board lacked readings or was recovering in the epochs with these starts."""
+    end_tick = first_tick + run.scenario.election.period_ticks
+    lacked = np.zeros(len(first_tick), dtype=bool)
+    for settings, board in zip(run.scenario.boards, times.boards, strict=True):
+        period = settings.ticks_per_period or 1
+        # While the plant stalls, a board uses the same observation in consecutive iterations.
+        seen_tick, uses = np.unique(board.seen_tick, return_counts=True)
+        recovered_tick = seen_tick + (uses + RECOVERY_TICKS) * period + settings.lumped_delay_ticks
+        for start, end in np.column_stack([seen_tick, recovered_tick])[uses >= HOLD_TICKS_MAX]:
+            lacked[np.searchsorted(end_tick, start) : np.searchsorted(first_tick, end)] = True
+    return lacked
 
 
 def _has_custom_rule(scenario: Scenario) -> bool:
