@@ -1,11 +1,12 @@
 """The `[realtime]` table: its keys, its conflicts and its resolved form."""
 
+import sys
 from collections.abc import Iterator, Sequence
 from typing import Annotated, Literal, NamedTuple
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
-from decmesh.scenario.ticks import whole_ticks
+from protocol.robot.loop_rates import RATE_TOLERANCE, rate_text
 from protocol.robot.scenario import RealtimeSettings
 
 SETTLE_MS = 500.0
@@ -57,12 +58,16 @@ def realtime_conflicts(
     periods_ms = []
     for i, board_hz in enumerate(rates_hz):
         rate_hz = board_hz or realtime.rate_hz
-        if whole_ticks(1e3 / rate_hz, tick_ms):
-            periods_ms.append(1e3 / rate_hz)
+        if ticks := _period_ticks(rate_hz, tick_ms):
+            periods_ms.append(round(ticks * tick_ms, 9))
         elif board_hz or i == 0:
             path = f"board.{i}.rate_hz" if board_hz else "realtime.rate_hz"
-            period = f"{1e3 / rate_hz:.4g} ms at {rate_hz:g} Hz"
-            yield f"{path}: a period of {period} is not a whole number of ticks of {tick_ms:g} ms"
+            shorter = int(1e3 / rate_hz / tick_ms)
+            nearest = (rate_text(1e3 / (n * tick_ms)) for n in (shorter + 1, shorter) if n)
+            yield (
+                f"{path}: a period of {1e3 / rate_hz:.4g} ms at {rate_hz:g} Hz is not a whole"
+                f" number of ticks of {tick_ms:g} ms; use {' or '.join(nearest)}"
+            )
     if not periods_ms:
         return
     slowest_ms = max(periods_ms)
@@ -86,7 +91,7 @@ def resolve_realtime(
     realtime: RealtimeTable, rates_hz: Sequence[float | None], tick_ms: float
 ) -> tuple[RealtimeSettings, list[int]]:
     """Return the settings shared by all boards, and each board's period in plant ticks."""
-    periods = [whole_ticks(1e3 / (rate or realtime.rate_hz), tick_ms) or 1 for rate in rates_hz]
+    periods = [_period_ticks(rate or realtime.rate_hz, tick_ms) or 1 for rate in rates_hz]
     settings = RealtimeSettings(
         ticks_per_round=PERIODS_PER_ROUND * max(periods),
         settle_ticks=round(SETTLE_MS / tick_ms),
@@ -95,3 +100,10 @@ def resolve_realtime(
         missed=realtime.missed,
     )
     return settings, periods
+
+
+def _period_ticks(rate_hz: float, tick_ms: float) -> int | None:
+    """Return the period of a rate that may be rounded, as for `--rate`; None if it has none."""
+    exact = min(1e3 / rate_hz / tick_ms, sys.maxsize)
+    ticks = round(exact)
+    return ticks if abs(ticks - exact) <= RATE_TOLERANCE * exact else None

@@ -67,3 +67,15 @@ def test_all_errors_are_reported_together() -> None:
 
 def test_rates_are_ignored_in_lockstep() -> None:
     assert load("paper", ["realtime.rate_hz=300"]) == load("paper")
+
+
+@pytest.mark.parametrize(("rate", "ticks"), [("111.1", 9), ("333.3", 3), ("76.92", 13)])
+def test_a_rate_may_be_rounded_as_the_advice_prints_it(rate, ticks):
+    scenario = load("paper", [REALTIME, f"realtime.rate_hz={rate}"])
+    assert [board.ticks_per_period for board in scenario.boards] == [ticks] * 3
+
+
+@pytest.mark.parametrize(("rate", "nearest"), [("300", "250 or 333.3"), ("1500", "1000")])
+def test_an_invalid_rate_gets_the_nearest_valid_ones(rate, nearest):
+    with pytest.raises(ScenarioError, match=f"; use {nearest}$"):
+        load("paper", [REALTIME, f"realtime.rate_hz={rate}"])
