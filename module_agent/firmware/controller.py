@@ -23,7 +23,7 @@ class ServoInput(NamedTuple):
     """Controller input for one tick. Measurements, except `observation`, lag one lumped delay."""
 
     tick: int
-    """Current tick. Never negative: controllers are not called during warm-up."""
+    """Current tick; in realtime, the board's period. Controllers are not called before tick 0."""
     enabled: bool
     """The enabling variable y: whether to move to the reference, or to hold."""
     reference_rad: float

@@ -78,6 +78,11 @@ class DeadlineReporter:
         missed = self.missed - self._reported
         if not missed:
             return
+        plural = "deadline" if missed == 1 else "deadlines"
+        count = f"{missed} {plural} missed in the last {since_ns * 1e-9:.0f} s"
+        if self._worst_ns == 0:
+            yield f"{count}: the loop was on time, but skipped periods while the plant caught up"
+            return
         if self._computing_ns >= self.period_ns:
             cause = (
                 f"a loop iteration takes up to {self._computing_ns * MS:.1f} ms, but the period "
@@ -85,8 +90,4 @@ class DeadlineReporter:
             )
         else:
             cause = "the loop started late or was interrupted"
-        plural = "deadline" if missed == 1 else "deadlines"
-        yield (
-            f"{missed} {plural} missed in the last {since_ns * 1e-9:.0f} s,"
-            f" worst {self._worst_ns * MS:.1f} ms late: {cause}"
-        )
+        yield f"{count}, worst {self._worst_ns * MS:.1f} ms late: {cause}"

@@ -68,3 +68,12 @@ def test_interval_is_reset_after_a_time_without_misses() -> None:
             lines.append(n // 100)
     assert lines[:4] == [1, 3, 7, 15]
     assert 45 <= lines[4] <= 46
+
+
+def test_periods_skipped_by_a_punctual_loop_are_not_called_late() -> None:
+    reporter = DeadlineReporter(period_ns=PERIOD_NS, silent_ns_max=SILENT_NS)
+    reporter.add_iteration(IterationTiming(0, 3, -1_500_000, 200_000, 0))
+    assert reporter.add_iteration(IterationTiming(SECOND_NS, 0, 0, 200_000, 0)) == (
+        "3 deadlines missed in the last 1 s:"
+        " the loop was on time, but skipped periods while the plant caught up"
+    )
