@@ -7,19 +7,24 @@
 
 #include "../../protocol/process/bell.h"
 #include "board.h"
+#include "python_timing.h"
+
+#define OUTPUTS_KEPT 2 /* for retransmission */
 
 typedef struct {
   PyObject ob_base;
   bell_t bell;
   const PyObject *awaited_frames; /* the buffer of the link that the open tick waits for */
   bool has_open_tick;             /* from its observation until its torque is sent */
-  long long tick, started_ns;
+  long long tick, started_ns, sent_ns;
 } server_t;
 
 typedef struct { /* The arguments of `serve`, as borrowed references. */
   board_t *board;
   long long deadline_ns;
-  PyObject *has_no_arrivals, *take_arrival, *buffers, *puts, *stamps, *sent;
+  PyObject *has_no_arrivals, *take_arrival, *buffers, *puts, *sent;
+  timing_t timing;
+  PyObject *read_usage, *put_timing; /* None instead of the publisher leaves reports to Python. */
 } block_t;
 
 /* Append a new reference to a list. Returns false if it is NULL or cannot be appended. */
@@ -63,7 +68,7 @@ static bool deliver_frame(const block_t *block, int link, PyObject *sample, PyOb
   long long tick = board_hear(block->board, link, (const uint8_t *)PyBytes_AS_STRING(payload),
                               (size_t)PyBytes_GET_SIZE(payload));
   Py_DECREF(payload);
-  return append_new(block->stamps, Py_BuildValue("iLO", link, tick, arrived_ns));
+  return timing_arrived(&block->timing, link, tick, arrived_ns);
 }
 
 /* `LockstepInbox.deliver`. Returns false if an exception is set. */
@@ -120,23 +125,36 @@ static bool send_output(const block_t *block) {
   }
   if (!sent)
     Py_CLEAR(payloads);
-  return append_new(block->sent, payloads);
+  return append_new(block->sent, payloads) &&
+         PyList_SetSlice(block->sent, 0, PyList_GET_SIZE(block->sent) - OUTPUTS_KEPT, NULL) == 0;
 }
 
+/* Returns false if a report is due that Python must send, or if an exception is set. */
+static bool record_times(const server_t *server, const block_t *block, long long decided_ns) {
+  const timing_t *timing = &block->timing;
+  long long times_ns[] = {server->started_ns, decided_ns, server->sent_ns};
+  if (!timing_ticked(timing, server->tick, times_ns))
+    return false;
+  if (timing_is_full(timing) && block->put_timing != Py_None &&
+      !timing_report(timing, server->tick, block->read_usage, block->put_timing))
+    return false;
+  return !timing_is_full(timing);
+}
+
+/* Returns whether the block continues. */
 static bool run_tick(server_t *server, const block_t *block) {
   board_play(block->board, server->tick);
   long long decided_ns = monotonic_ns();
   if (!send_output(block))
     return false;
   server->has_open_tick = false;
-  long long sent_ns = monotonic_ns();
-  PyObject *stamp = Py_BuildValue("LLLL", server->tick, server->started_ns, decided_ns, sent_ns);
-  return append_new(block->stamps, stamp) && sent_ns < block->deadline_ns;
+  server->sent_ns = monotonic_ns();
+  return record_times(server, block, decided_ns) && server->sent_ns < block->deadline_ns;
 }
 
 /* Returns the item that ended the block, or NULL if none did. An exception may be set. */
-static PyObject *run_block(server_t *server, const block_t *block, int ticks) {
-  for (; ticks > 0; ticks--) {
+static PyObject *run_block(server_t *server, const block_t *block) {
+  while (true) {
     while (is_true(block->has_no_arrivals)) {
       if (!wait_for_ring(server, block))
         return NULL;
@@ -148,17 +166,17 @@ static PyObject *run_block(server_t *server, const block_t *block, int ticks) {
     if (!wait_for_frames(server, block) || !run_tick(server, block))
       return NULL;
   }
-  return NULL;
 }
 
 static bool has_valid_links(const block_t *block) {
   Py_ssize_t links = (Py_ssize_t)block->board->file->neighbours.count;
-  bool valid =
-      PyTuple_GET_SIZE(block->buffers) == links && PyTuple_GET_SIZE(block->puts) == links + 1;
+  bool valid = PyTuple_GET_SIZE(block->buffers) == links &&
+               PyTuple_GET_SIZE(block->puts) == links + 1 &&
+               PyTuple_GET_SIZE(block->timing.arrivals) == links;
   for (Py_ssize_t i = 0; valid && i < links; i++)
     valid = PyDict_Check(PyTuple_GET_ITEM(block->buffers, i));
   if (!valid)
-    PyErr_SetString(PyExc_ValueError, "expected one buffer and one publisher per link");
+    PyErr_SetString(PyExc_ValueError, "expected two buffers and one publisher per link");
   return valid;
 }
 
@@ -166,16 +184,15 @@ static PyObject *server_serve(PyObject *self, PyObject *arguments) {
   server_t *server = (server_t *)self;
   PyObject *capsule;
   block_t block;
-  int ticks;
-  if (!PyArg_ParseTuple(arguments, "OiL(OO)O!O!O!O!", &capsule, &ticks, &block.deadline_ns,
+  if (!PyArg_ParseTuple(arguments, "OL(OO)O!O!O!O&(OO)", &capsule, &block.deadline_ns,
                         &block.has_no_arrivals, &block.take_arrival, &PyTuple_Type, &block.buffers,
-                        &PyTuple_Type, &block.puts, &PyList_Type, &block.stamps, &PyList_Type,
-                        &block.sent))
+                        &PyTuple_Type, &block.puts, &PyList_Type, &block.sent, take_timing,
+                        &block.timing, &block.read_usage, &block.put_timing))
     return NULL;
   block.board = PyCapsule_GetPointer(capsule, BOARD_CAPSULE);
   if (block.board == NULL || !has_valid_links(&block))
     return NULL;
-  PyObject *item = run_block(server, &block, ticks), *result = NULL;
+  PyObject *item = run_block(server, &block), *result = NULL;
   if (!PyErr_Occurred())
     result = server->has_open_tick
                  ? Py_BuildValue("O(LL)", Py_None, server->tick, server->started_ns)
@@ -213,6 +230,11 @@ static PyObject *server_open_tick(PyObject *self, void *none) {
   return server->has_open_tick ? PyLong_FromLongLong(server->tick) : Py_NewRef(Py_None);
 }
 
+static PyObject *server_sent_ns(PyObject *self, void *none) {
+  (void)none;
+  return PyLong_FromLongLong(((server_t *)self)->sent_ns);
+}
+
 static void server_free(PyObject *self) {
   PyTypeObject *type = Py_TYPE(self);
   bell_free(&((server_t *)self)->bell);
@@ -227,7 +249,11 @@ static PyMethodDef METHODS[] = {
     {"buffer_frame", FAST(server_buffer_frame), METH_FASTCALL, NULL},
     {0},
 };
-static PyGetSetDef FIELDS[] = {{"open_tick", server_open_tick, NULL, NULL, NULL}, {0}};
+static PyGetSetDef FIELDS[] = {
+    {"open_tick", server_open_tick, NULL, NULL, NULL},
+    {"sent_ns", server_sent_ns, NULL, NULL, NULL},
+    {0},
+};
 static PyType_Slot SLOTS[] = {
     {Py_tp_dealloc, server_free},
     {Py_tp_methods, METHODS},

@@ -44,19 +44,20 @@ class CycleCore:
 
 class TickServer:
     open_tick: int | None
+    sent_ns: int
 
     def enqueue(self, put: Callable[[_Item], None], item: _Item, /) -> None: ...
     def buffer_frame(self, frames: dict[_Item, int], sample: _Item, /) -> int: ...
     def serve(
         self,
         capsule: object,
-        ticks: int,
         deadline_ns: int,
         queue: tuple[Callable[[], bool], Callable[[], object]],
         buffers: tuple[dict[_Item, int], ...],
         puts: tuple[Callable[[bytes], None], ...],
-        stamps: list[tuple[int, ...]],
         sent: list[tuple[bytes, ...]],
+        timing: tuple[object, ...],
+        reporter: tuple[Callable[[], tuple[int, int]], Callable[[bytes], None] | None],
         /,
     ) -> tuple[object, tuple[int, int] | None]: ...
 

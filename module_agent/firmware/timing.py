@@ -8,6 +8,8 @@
 2. The board's behaviour does not depend on these frames, and no process waits for them.
 3. A frame contains only as much as is guaranteed to fit: several ticks that are close together in
    time, or a single tick.
+
+`module_agent/c/python_timing.c` is a copy that works on the attributes of the same object.
 """
 
 from protocol.process.machine import ResourceUsage
@@ -44,27 +46,32 @@ class BoardTiming:
         self.incarnation = incarnation
         self.ticks: list[Stamps] = []
         """The ticks that have not been sent yet."""
-        self._next_tick = 0
-        self._arrivals: list[dict[int, int]] = [{} for _ in range(self.links)]
+        self.next_tick = 0
+        self.arrivals = tuple(dict[int, int]() for _ in range(self.links))
         """For each link, the arrival times by sending tick."""
 
     def arrived(self, link: int, sent_tick: int, now_ns: int) -> None:
         """Record the arrival of a link frame. Only its first copy counts."""
-        arrivals = self._arrivals[link]
+        arrivals = self.arrivals[link]
         arrivals.setdefault(sent_tick, now_ns)
         if len(arrivals) > ARRIVALS_MAX:
             del arrivals[min(arrivals)]
 
     def ticked(self, tick: int, started_ns: int, decided_ns: int, sent_ns: int) -> bool:
         """Record a tick, and return whether a frame is full. Ticks must be consecutive."""
-        arrived_ns = [arrivals.pop(tick - 1, NEVER_NS) for arrivals in self._arrivals]
+        arrived_ns = [arrivals.pop(tick - 1, NEVER_NS) for arrivals in self.arrivals]
         self.ticks.append([started_ns, decided_ns, sent_ns, *arrived_ns])
-        self._next_tick = tick + 1
+        self.next_tick = tick + 1
+        return self.is_full
+
+    @property
+    def is_full(self) -> bool:
+        """Whether a frame is due."""
         return len(self.ticks) >= self.ticks_max
 
     def frame(self, effort: ResourceUsage) -> bytes:
         """Remove the oldest ticks, as many as fit, and encode them as a frame."""
-        first_tick = self._next_tick - len(self.ticks)
+        first_tick = self.next_tick - len(self.ticks)
         batch = self.ticks
         while (base_ns := min(map(min, batch))) + SPAN_NS_MAX < batch[-1][2] and len(batch) > 1:
             batch = batch[:-1]

@@ -20,7 +20,7 @@ from module_agent.firmware.stalls import Stalls
 from module_agent.firmware.timing import BoardTiming
 from module_agent.process.log_display import LogDisplay
 from module_agent.process.membership import LOG_AFTER_S, REQUEST_INTERVAL_S, Membership
-from module_agent.process.native_ticks import ARRIVAL_FIELDS, run_block
+from module_agent.process.native_ticks import run_block
 from module_agent.process.network import BoardNetwork, LockstepInbox
 from module_agent.process.watchdog import Watchdog
 from protocol.process.exit_codes import ExitCode
@@ -87,8 +87,12 @@ class BoardLockstepLoop:
     def run(self) -> NoReturn:
         """Enrol and tick until the end. Raises `FinishedError` or `EnrolmentTimeoutError`."""
         self.membership.enrol()
-        with Watchdog(lambda: self._iterations, self._report_stuck, on_quiet=self._trim_backlog):
+        with Watchdog(self._progress, self._report_stuck, on_quiet=self._trim_backlog):
             self._loop()
+
+    def _progress(self) -> tuple[int, int]:
+        """Return a value that changes unless the loop hangs. A block in C is one iteration."""
+        return self._iterations, self.timing.next_tick
 
     def _trim_backlog(self) -> bool:
         """Bound the backlog while the main thread hangs. Runs on the watchdog's thread."""
@@ -157,19 +161,14 @@ class BoardLockstepLoop:
     def _run_block(self, board: BoardInC) -> bool:
         """Run ticks in C and record them as `_tick` does. Return whether an event is left over."""
         membership, timing = self.membership, self.timing
-        ticks = max(1, timing.ticks_max - len(timing.ticks))
         block = run_block(
-            board, self.inbox, membership.network, ticks=ticks, deadline_s=self._next_check_s
+            board, self.inbox, membership.network, timing, self.usage, deadline_s=self._next_check_s
         )
         for actuation in block.last_sent:
             membership.keep(actuation)
-        for stamp in block.stamps:
-            if len(stamp) == ARRIVAL_FIELDS:
-                timing.arrived(*stamp)
-                continue
-            if timing.ticked(*stamp):
-                self._report_timing()
-            membership.waiting_since_s = stamp[-1] * 1e-9
+            membership.waiting_since_s = block.sent_ns * 1e-9
+        if timing.is_full:
+            self._report_timing()
         if block.open_tick is not None:
             self.pending_tick, self._started_ns = block.open_tick
             self.stalls.begin(self.pending_tick, self._started_ns * 1e-9)

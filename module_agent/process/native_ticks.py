@@ -1,11 +1,12 @@
 """Runs a board's ordinary lockstep ticks in C (`module_agent/c/python_lockstep.c`).
 
 A tick is ordinary if the next item in the queue is its observation, and nothing else is enqueued
-while it waits for link frames. One call runs a block of such ticks, until the next timing report
-or periodic check is due. Everything else goes to `BoardLockstepLoop.process_next`, the reference:
+while it waits for link frames. One call runs a block of such ticks and sends their timing reports,
+until the next periodic check is due. Everything else goes to `BoardLockstepLoop`, the reference:
 
 1. Any other item returns to the front of the queue, uncounted.
 2. A tick that still lacks a link frame stays open, and becomes the pending tick.
+3. A timing report stays due if it needs several frames, or if the plant does not record.
 """
 
 import os
@@ -16,23 +17,22 @@ from module_agent.backend import choose_backend, has_python_parts
 from module_agent.firmware.board_in_c import BoardInC
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.firmware import Actuation
+from module_agent.firmware.timing import NEVER_NS, BoardTiming
 from module_agent.process.network import BoardNetwork, LockstepInbox
 from protocol.edits import LOOP_VARIABLE
+from protocol.process.machine import UsageMeter
 
 if TYPE_CHECKING:
     from module_agent.firmware.board_core import TickServer
-
-ARRIVAL_FIELDS = 3
-"""Length of a stamp for `BoardTiming.arrived`. The others are for `BoardTiming.ticked`."""
 
 
 class Block(NamedTuple):
     """The outcome of one call."""
 
-    stamps: list[tuple[int, ...]]
-    """The arguments of `BoardTiming.arrived` and `BoardTiming.ticked`, in order."""
     last_sent: list[Actuation]
     """The output of the last two ticks at most, for retransmission."""
+    sent_ns: int
+    """The time at which the last of them had been sent."""
     open_tick: tuple[int, int] | None
     """A tick that waits for link frames, and the time at which its observation was read."""
     has_item_left: bool
@@ -52,30 +52,41 @@ def tick_server(config: BoardConfig) -> "TickServer | None":
 
 
 def run_block(
-    board: BoardInC, inbox: LockstepInbox, network: BoardNetwork, *, ticks: int, deadline_s: float
+    board: BoardInC,
+    inbox: LockstepInbox,
+    network: BoardNetwork,
+    timing: BoardTiming,
+    usage: UsageMeter,
+    *,
+    deadline_s: float,
 ) -> Block:
-    """Run up to `ticks` ticks, and wait no longer than until `deadline_s` on the monotonic clock.
+    """Run ticks until `deadline_s` on the monotonic clock, and record them in `timing`.
 
     The board must have run its first tick and have no pending one.
     """
     assert inbox.server is not None
     events = inbox.events
-    stamps: list[tuple[int, ...]] = []
     sent: list[tuple[bytes, ...]] = []
     try:
         item, open_tick = inbox.server.serve(
             board.capsule,
-            ticks,
             round(deadline_s * 1e9),
             (events.has_no_arrivals, events.take_arrival),
             inbox.buffers,
             network.tick_puts,
-            stamps,
             sent,
+            _timing_state(timing),
+            (usage.read, network.timing_put),
         )
     except Empty:  # The watchdog has filtered the backlog between the check and the removal.
         item = open_tick = None
     if item is not None:
         events.put_back(item)
-    last_sent = [Actuation(payloads[-1], payloads[:-1]) for payloads in sent[-2:]]
-    return Block(stamps, last_sent, open_tick, has_item_left=item is not None)
+    last_sent = [Actuation(payloads[-1], payloads[:-1]) for payloads in sent]
+    return Block(last_sent, inbox.server.sent_ns, open_tick, has_item_left=item is not None)
+
+
+def _timing_state(timing: BoardTiming) -> tuple[object, ...]:
+    """Return the fields of `timing_t` in C."""
+    constants = NEVER_NS, timing.run_id, timing.incarnation, timing.clock, timing.ticks_max
+    return timing, timing.arrivals, timing.ticks, *constants

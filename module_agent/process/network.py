@@ -224,6 +224,11 @@ class BoardNetwork:
         """The functions that `send` calls in a tick without faults: per link, then the torque's."""
         return (*(put for _, put in self._puts), self._torque.put)
 
+    @property
+    def timing_put(self) -> Callable[[bytes], None] | None:
+        """The function that sends a timing report; None unless the plant records."""
+        return self._reports[Timing].put if self.records else None
+
     def send_to_neighbours(self, payloads: Sequence[bytes]) -> None:
         """Send each neighbour its link frame."""
         for link, put in self._puts:

@@ -3,7 +3,7 @@
     python -m tests.bench.instrumented FOLDER ROLE MODULE ARGUMENT ...
 
 The program itself is unchanged. The wrapper hooks the end of each block of ticks through
-`PlantLockstepLoop.step` and `BoardTiming.ticked`. Options in `Place` can override transport
+`PlantLockstepLoop.step` and `BoardLockstepLoop`. Options in `Place` can override transport
 settings:
 
     lowlatency      false: with priorities and fragmentation
@@ -22,7 +22,8 @@ from typing import Any
 from unittest.mock import patch
 
 import protocol.wire.wiring
-from module_agent.firmware.timing import BoardTiming
+from module_agent.process.lockstep import BoardLockstepLoop
+from plant_server.native.remote import RemoteLoop, RemoteTicks
 from plant_server.process.lockstep_loop import PlantLockstepLoop
 from tests.bench import knobs
 from tests.bench.job import PLANT, JobSetup, tick_figures, write_figures
@@ -49,7 +50,7 @@ class TickTimer:
         if self._start is None or tick < self.setup.warm_up:
             self._start = tick, time.perf_counter(), time.process_time()
             self.begin()
-        elif tick == self.last:
+        elif tick == self.last and "ticks_per_s" not in self.figures:
             start_tick, wall_s, cpu_s = self._start
             scale = self.setup.ticks / (tick - start_tick)
             self.figures = {
@@ -65,28 +66,21 @@ class TickTimer:
         """Take further readings at the end. `scale` converts a total to the timed ticks."""
 
 
-class BoardTickTimer(TickTimer):
-    """A board's timer, which also has the percentiles of the intervals between observations."""
-
-    def __init__(self, setup: JobSetup) -> None:
-        super().__init__(setup)
-        self.stamps_ns: list[int] = []
-
-    def end(self, scale: float) -> None:  # noqa: ARG002 - percentiles need no scale
-        self.figures |= tick_figures(self.stamps_ns[-self.setup.ticks - 1 :])
-
-
 class PlantTickTimer(TickTimer):
     """The plant's timer, which also samples the board processes listed in `BOARD_PIDS_FILE`."""
 
     def __init__(self, setup: JobSetup) -> None:
         super().__init__(setup)
         self.before: list[ProcessUsage] = []
+        self.opened_ns: list[int] = []
+        """The time at which each tick began."""
 
     def begin(self) -> None:
         self.before = self._sample_boards()
 
     def end(self, scale: float) -> None:
+        percentiles = tick_figures(self.opened_ns[-self.setup.ticks - 1 :])
+        self.figures = percentiles | self.figures
         if self.before:
             usages = [
                 ProcessUsage(scale * (usage.cpu_s - before.cpu_s), usage.resident_mb)
@@ -120,29 +114,43 @@ def main() -> None:
 
 
 def _watch_plant(setup: JobSetup) -> TickTimer:
-    step, timer = PlantLockstepLoop.step, PlantTickTimer(setup)
+    timer, run_block = PlantTickTimer(setup), RemoteLoop.run
+    step, finish_tick = PlantLockstepLoop.step, PlantLockstepLoop._finish_tick
 
     def timed_step(loop: PlantLockstepLoop) -> None:
         step(loop)
         timer.end_of_block(loop.lockstep.plant.tick - 1)
 
+    def timed_block(*arguments: Any) -> RemoteTicks:
+        block = run_block(*arguments)
+        timer.opened_ns += [times.opened_ns for _, times in block.closed]
+        return block
+
+    def timed_tick(loop: PlantLockstepLoop, opened_ns: int) -> None:
+        timer.opened_ns.append(opened_ns)
+        finish_tick(loop, opened_ns)
+
     patch.object(PlantLockstepLoop, "step", timed_step).start()
+    patch.object(PlantLockstepLoop, "_finish_tick", timed_tick).start()
+    patch.object(RemoteLoop, "run", timed_block).start()
     return timer
 
 
 def _watch_board(setup: JobSetup) -> TickTimer:
-    ticked, timer = BoardTiming.ticked, BoardTickTimer(setup)
+    timer = TickTimer(setup)
 
-    def timed_ticked(
-        timing: BoardTiming, tick: int, taken_ns: int, decided_ns: int, sent_ns: int
-    ) -> bool:
-        is_full = ticked(timing, tick, taken_ns, decided_ns, sent_ns)
-        timer.stamps_ns.append(taken_ns)
-        if is_full or tick == timer.last or len(timer.stamps_ns) == 1:
-            timer.end_of_block(tick)
-        return is_full
+    def watch(name: str) -> None:
+        run = getattr(BoardLockstepLoop, name)
 
-    patch.object(BoardTiming, "ticked", timed_ticked).start()
+        def timed(loop: BoardLockstepLoop, *arguments: Any) -> Any:
+            result = run(loop, *arguments)
+            timer.end_of_block(loop.timing.next_tick - 1)
+            return result
+
+        patch.object(BoardLockstepLoop, name, timed).start()
+
+    watch("_tick")
+    watch("_run_block")
     return timer
 
 

@@ -163,9 +163,7 @@ def job_figures(setup: JobSetup) -> dict[str, float]:
         for role in range(setup.boards + 1)
     )
     cpu_s = plant.pop("cpu_s") + sum(board["cpu_s"] for board in boards)
-    # A plant that runs blocks of ticks leaves the percentiles to its first board.
-    percentiles = {name: boards[0][name] for name in ("p50_us", "p99_us") if name in boards[0]}
-    return {**plant, **percentiles, "cpu_us": 1e6 * cpu_s / setup.ticks}
+    return {**plant, "cpu_us": 1e6 * cpu_s / setup.ticks}
 
 
 def _helper_cpu_s(setup: JobSetup) -> float:

@@ -20,6 +20,7 @@ EXCLUDED_SOURCES = (
     "python.c",
     "python_cycle.c",
     "python_lockstep.c",
+    "python_timing.c",
 )
 STRICT = ("-std=c11", "-pedantic", "-Wall", "-Wextra", "-Wshadow", "-Wconversion", "-Werror")
 SANITIZED = ("-O0", "-g", "-fsanitize=address,undefined", "-fno-sanitize-recover=all")

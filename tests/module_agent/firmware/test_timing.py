@@ -106,7 +106,7 @@ def test_arrivals_of_unused_frames_are_dropped(junk: int) -> None:
     for n in range(100):
         timing.arrived(0, junk, START_NS)
         timing.arrived(0, junk + n, START_NS)
-        assert len(timing._arrivals[0]) <= ARRIVALS_MAX
+        assert len(timing.arrivals[0]) <= ARRIVALS_MAX
     timing.arrived(0, 200, START_NS)
     timing.ticked(201, START_NS, START_NS, START_NS)
     assert timing.ticks[-1][3] == START_NS

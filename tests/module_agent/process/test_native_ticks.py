@@ -8,6 +8,7 @@ import tomllib
 from collections import Counter, deque
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from copy import deepcopy
 from functools import cache, partial
 from pathlib import Path
 from random import Random
@@ -22,10 +23,12 @@ from decmesh.scenario.load import load
 from module_agent.assembly import build_board
 from module_agent.firmware.board_in_c import C_AVAILABLE
 from module_agent.firmware.config import board_config
+from module_agent.firmware.timing import SPAN_NS_MAX
 from module_agent.process import lockstep
 from module_agent.process.native_ticks import tick_server
 from module_agent.process.network import MATCHING, BoardNetwork, LockstepInbox
 from protocol.edits import BACKEND_VARIABLE, LOOP_VARIABLE
+from protocol.process.machine import ResourceUsage
 from protocol.robot.scenario import run_id
 from protocol.wire import keys
 from protocol.wire.frames import Observation, ProtocolError, checked_body, decode, seal
@@ -136,6 +139,14 @@ class ScriptedBoard:
         network = BoardNetwork(session, self.inbox, config, rig=rig.name, boot=1)
         self.loop = lockstep.BoardLockstepLoop(network, self.inbox, config, rig)
         self.board = self.loop.membership.board = self.loop.make_board(run_id(scenario.digest), 1)
+        self.expected_reports: list[bytes] = []
+        self.loop.usage = SimpleNamespace(read=self._read_usage)
+
+    def _read_usage(self) -> ResourceUsage:
+        """Encode in Python the timing report that either loop is about to send."""
+        usage = ResourceUsage(cpu_us=7 ** (len(self.expected_reports) % 12), memory_kb=30_000)
+        self.expected_reports.append(deepcopy(self.loop.timing).frame(usage))
+        return usage
 
     def _publisher(self, key: str, **_options: object) -> Any:
         return SimpleNamespace(
@@ -168,9 +179,10 @@ class ScriptedBoard:
             handler.callback(Sample(payload))
 
     def run(self, script: list[TickInput]) -> None:
+        ticks = len(self.torques) + len(script)
         self.script.extend(script)
         self.start_next_tick()
-        while len(self.torques) < len(script) or not self.inbox.events.empty():
+        while len(self.torques) < ticks or not self.inbox.events.empty():
             if self.late and self.loop.pending_tick is not None and self.inbox.events.empty():
                 inputs, self.late = self.late, []
                 self.receive(inputs)
@@ -179,8 +191,9 @@ class ScriptedBoard:
 
     def outcome(self) -> tuple[object, ...]:
         """Return all that does not depend on the clock."""
-        timed = []
-        for frame in (decode(Timing, data) for key, data in self.sent if key == self.timing_key):
+        reports, timed = [data for key, data in self.sent if key == self.timing_key], []
+        assert reports == self.expected_reports
+        for frame in (decode(Timing, data) for data in reports):
             for tick, entry in enumerate(frame.ticks, frame.tick):
                 assert entry.taken_up_us <= entry.decided_us <= entry.said_us
                 assert all(us <= entry.decided_us for us in entry.arrived_us)
@@ -199,8 +212,10 @@ def compare(seed: int, *, threaded: bool = False) -> Counter[str]:
     script, run_block = disturbed(recorded_input(name)[index], rng, rate), lockstep.run_block
 
     def counted(*arguments: Any, **keywords: Any) -> Any:
+        ticks, reports = len(native.torques), len(native.expected_reports)
         block = run_block(*arguments, **keywords)
-        seen["ticks"] += sum(len(stamp) == 4 for stamp in block.stamps)
+        seen["ticks"] += len(native.torques) - ticks
+        seen["reports"] += len(native.expected_reports) - reports
         seen["open ticks"] += block.open_tick is not None
         seen["items left"] += block.has_item_left
         return block
@@ -224,12 +239,31 @@ def compare(seed: int, *, threaded: bool = False) -> Counter[str]:
 @pytest.mark.parametrize("first", range(len(SCENARIOS)), ids=SCENARIOS)
 def test_both_loops_agree_on_late_repeated_and_damaged_frames(first: int) -> None:
     seen = sum(map(compare, range(first, 12, len(SCENARIOS))), Counter[str]())
-    assert all(seen[path] for path in ("ticks", "open ticks", "items left")), seen
+    assert all(seen[path] for path in ("ticks", "reports", "open ticks", "items left")), seen
 
 
 @pytest.mark.parametrize("seed", range(len(SCENARIOS)), ids=SCENARIOS)
 def test_both_loops_agree_on_input_from_another_thread(seed: int) -> None:
     assert compare(seed, threaded=True)["ticks"]
+
+
+def test_ticks_that_are_far_apart_are_reported_in_separate_frames() -> None:
+    knee = ScriptedBoard("paper", 1, in_c=True)
+    first, *others = (TickInput(inputs, []) for inputs in recorded_input("paper")[1])
+    knee.receive(first.early)
+    knee.loop.advance()
+    knee.loop.timing.ticks[0][0] -= 2 * SPAN_NS_MAX
+    knee.run(others)
+    knee.outcome()
+    assert len(decode(Timing, knee.expected_reports[0]).ticks) == 1
+
+
+def test_no_timing_is_sent_or_kept_unless_the_plant_records() -> None:
+    knee = ScriptedBoard("paper", 1, in_c=True)
+    with patch.object(BoardNetwork, "records", new=False), patch.object(knee.loop, "end"):
+        knee.run([TickInput(inputs, []) for inputs in recorded_input("paper")[1]])
+    assert all(key != knee.timing_key for key, _ in knee.sent)
+    assert not knee.loop.timing.is_full
 
 
 def test_a_missing_frame_is_reported_during_a_flood_on_its_link() -> None:
