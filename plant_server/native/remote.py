@@ -13,6 +13,7 @@ Rule 3: once an arrival has gone to the queue, so do all later ones. Python ther
 
 from array import array
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any, NamedTuple
 
 from plant_server.body.native import NativeBody
@@ -24,9 +25,10 @@ from plant_server.native.transfer import PlantTables, cable_table, export_plant,
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant_state import PlantProgress
 from plant_server.session.record import TickRecord, TickWallTimes
+from protocol.process.stop_signals import signals_deferred
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import ON_WIRE
-from protocol.wire.frames import TorqueFrame, decode
+from protocol.wire.frames import TorqueFrame, decode_accepted
 
 if LOOP_AVAILABLE:
     from plant_server.native import loop_core
@@ -92,6 +94,8 @@ class Remote(NamedTuple):
     replies: list[bytes | None]
     """The same for the torque frames; None while one is awaited."""
     is_idle: Callable[[], bool]
+    is_stop_pending: Callable[[], bool] = partial(getattr, signals_deferred, "is_stop_pending")
+    """Ends the block after a deferred Ctrl-C. C calls it in every tick, so it runs no bytecode."""
 
 
 class RemoteTicks(NamedTuple):
@@ -187,7 +191,7 @@ class RemoteLoop:
         """Pass the torque frames of the closed ticks to the telemetry; return their records."""
         plant = self._plant
         for board in filter(plant.roster.present, range(plant.size)):
-            frames = [decode(TorqueFrame, each) for each in block.answers[board :: plant.size]]
+            frames = decode_accepted(TorqueFrame, block.answers[board :: plant.size])
             plant.telemetry.extend(board, frames)
             plant.latest[board] = frames[-1]
         return block.records

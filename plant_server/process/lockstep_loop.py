@@ -27,6 +27,11 @@ HOUSEKEEPING_EVERY_S = 0.02
 Code that runs once between two waits has cold caches, so recording ten ticks at once takes little
 longer than recording one.
 """
+BLOCK_S = 0.05
+"""The length of a block of ticks in C, whose start and end take about 1 ms while all boards wait.
+
+Any event or stop signal ends a block at once.
+"""
 WAIT_S_MAX = 1.0
 """The longest single wait on the event queue while the run is paced or paused."""
 NATIVE_WAIT_SHARE = 0.02
@@ -58,7 +63,7 @@ class PlantLockstepLoop:
         """Boards with more neighbours take longer to reply, so they are served first."""
         self._native = None
         if (gatherer := self._network.gatherer) is not None:
-            limits = TimeLimits(HOUSEKEEPING_EVERY_S, NATIVE_WAIT_SHARE * self._check_every_s)
+            limits = TimeLimits(BLOCK_S, NATIVE_WAIT_SHARE * self._check_every_s)
             self._native = NativeTicks(lockstep, boards, gatherer, self._order, limits)
         self._housekeeping_due_s = 0.0
         self._silence = Silence()

@@ -51,13 +51,14 @@ class SignalDeferral:
 
     def __init__(self) -> None:
         self._entered = False
-        self._stopped = False
+        self.is_stop_pending = False
+        """Whether the end of the block will raise `StoppedError`."""
 
     def __enter__(self) -> None:
         self._entered = True
 
     def __exit__(self, _kind: object, error: object, _trace: object) -> None:
-        stopped, self._entered, self._stopped = self._stopped, False, False
+        stopped, self._entered, self.is_stop_pending = self.is_stop_pending, False, False
         if stopped and error is None:
             raise StoppedError
 
@@ -65,7 +66,7 @@ class SignalDeferral:
         """Raise `StoppedError` now, or at the end of the block if one is active."""
         if not self._entered:
             raise StoppedError
-        self._stopped = True
+        self.is_stop_pending = True
 
 
 signals_deferred = SignalDeferral()

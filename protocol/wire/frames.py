@@ -484,6 +484,11 @@ def decode(expected: type[Frame], payload: bytes) -> Frame:
     return frame
 
 
+def decode_accepted(expected: type[Frame], payloads: Iterable[bytes]) -> list[Frame]:
+    """Parse frames in the full encoding that `decode` is known to accept, without their CRC-32."""
+    return [frame for _, _, frame in map(_decoders[expected].decode, bodies(payloads))]
+
+
 def receive(expected: type[Frame], payload: bytes) -> tuple[Frame, ProtocolError | None]:
     """Parse like `decode`, but return a range error with the frame instead of raising it.
 

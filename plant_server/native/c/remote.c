@@ -21,7 +21,7 @@ struct remote { /* `Remote` */
   const rules_t *rules;
   const int64_t *incarnations, *order;
   int64_t *times_ns; /* the row of the current tick */
-  PyObject *senders, *observations, *replies;
+  PyObject *senders, *observations, *replies, *is_stop_pending;
   double *torques_nm;
   int64_t first_tick, stop_ns;
   int missing; /* replies; each is None in `replies` */
@@ -161,10 +161,16 @@ static bool wait_for_replies(remote_t *remote) {
   return remote->missing == 0;
 }
 
+/* Whether the block ends before its next tick; true also with an exception. */
+static bool is_block_over(const remote_t *remote, int64_t now_ns) {
+  return remote->gatherer->loop == NULL || now_ns > remote->stop_ns || PyErr_CheckSignals() < 0 ||
+         is_true(remote->is_stop_pending) || PyErr_Occurred();
+}
+
 bool step_remote_boards(loop_t *loop) {
   remote_t *remote = loop->remote;
   int64_t tick = loop->progress->tick, now_ns = monotonic_ns();
-  if (tick > remote->first_tick && (remote->gatherer->loop == NULL || now_ns > remote->stop_ns))
+  if (tick > remote->first_tick && is_block_over(remote, now_ns))
     return false;
   remote->times_ns[OPENED_TIME] = now_ns;
   if (!open_tick(loop) || !wait_for_replies(remote))
@@ -187,9 +193,9 @@ static bool take_remote(loop_t *loop, PyObject *tuple, int64_t stop_tick, PyObje
   remote_t *remote = loop->remote;
   PyObject *capsule;
   tables_t tables = {0};
-  if (!PyArg_ParseTuple(tuple, "OO!O!O!O!O", &capsule, &PyTuple_Type, &tables.tuple, &PyList_Type,
+  if (!PyArg_ParseTuple(tuple, "OO!O!O!O!OO", &capsule, &PyTuple_Type, &tables.tuple, &PyList_Type,
                         &remote->senders, &PyList_Type, &remote->observations, &PyList_Type,
-                        &remote->replies, is_idle))
+                        &remote->replies, is_idle, &remote->is_stop_pending))
     return false;
   remote->gatherer = PyCapsule_GetPointer(capsule, GATHERER_CAPSULE);
   TAKE(remote->rules, 1);

@@ -2,6 +2,7 @@
 
 import math
 import os
+import signal
 from collections import Counter, deque
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -18,6 +19,7 @@ from module_agent.assembly import build_board
 from plant_server.native.obstacle import LOOP_AVAILABLE
 from plant_server.native.remote import Gatherer, RemoteLoop, TimeLimits, can_run_remote
 from protocol.edits import LOOP_VARIABLE
+from protocol.process.stop_signals import StoppedError, signals_deferred
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import CRC_BYTES, seal
 from tests.decmesh.launch.random_robots import random_scenario
@@ -200,6 +202,27 @@ def test_a_block_opens_no_tick_after_its_time() -> None:
     rig.limits = TimeLimits(block_s=-1.0, wait_s=0.0)
     assert [record.tick for record in rig.step()] == [1]
     assert rig.loop.stop_tick(held_at_tick=50) == 50
+
+
+def test_a_block_opens_no_tick_after_a_deferred_stop() -> None:
+    rig = Rig(shortened("paper", 100), 0, 0.0, native=True)
+    while rig.plant.tick < 1:
+        rig.step()
+    reply = rig.on_torque[0]
+
+    def interrupt(sample: SimpleNamespace) -> None:
+        if rig.loop.tick == 7:
+            signal.raise_signal(signal.SIGUSR1)
+        reply(sample)
+
+    rig.on_torque[0] = interrupt
+    previous = signal.signal(signal.SIGUSR1, lambda *_: signals_deferred.stop())
+    try:
+        with pytest.raises(StoppedError), signals_deferred:
+            rig.step()
+    finally:
+        signal.signal(signal.SIGUSR1, previous)
+    assert rig.plant.tick == 8
 
 
 @pytest.mark.parametrize("name", ["paper", "lossy", "ring", "biped"])
