@@ -90,10 +90,15 @@ class Child(NamedTuple):
 
 
 class Children:
-    """A context manager for named child processes. It stops all of them on exit."""
+    """A context manager for named child processes. It stops all of them on exit.
 
-    def __init__(self, log: LineCallback) -> None:
+    Each child gets its own session, or with `shares_session` only its own process group. Either
+    way, only the launcher gets Ctrl-C, and it stops its children.
+    """
+
+    def __init__(self, log: LineCallback, *, shares_session: bool = False) -> None:
         self.log = log
+        self._shares_session = shares_session
         self.by_name: dict[str, Child] = {}
         self._selector = selectors.DefaultSelector()
 
@@ -122,7 +127,8 @@ class Children:
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE if on_error else None,
             env=env,
-            start_new_session=True,  # Only the launcher gets Ctrl-C; it stops its children.
+            start_new_session=not self._shares_session,
+            process_group=0 if self._shares_session else None,
         )
         pipes = (process.stdout, on_line), (process.stderr, on_error)
         outputs = tuple(

@@ -35,6 +35,14 @@ class Collector:
         )
 
 
+@pytest.mark.parametrize("shares_session", [False, True])
+def test_a_child_leads_its_process_group_in_either_session(shares_session):
+    with Children(print, shares_session=shares_session) as children:
+        pid = children.start("knee", ["cat"], child_environment(), on_line=print, on_error=None)
+        assert os.getpgid(pid) == pid
+        assert os.getsid(pid) == (os.getsid(0) if shares_session else pid)
+
+
 def test_a_stop_signal_does_not_lose_the_current_line() -> None:
     lines: list[str] = []
 

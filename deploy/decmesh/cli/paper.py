@@ -1,9 +1,10 @@
 """`decmesh paper`: the paper's experiment, with both of its controllers."""
 
 from collections.abc import Sequence
+from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
@@ -25,14 +26,11 @@ from decmesh.cli.terminal import (
 from decmesh.cli.unused_keys import note_unused_keys
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.folders import new_folder
-from decmesh.launch.machine import usable_cores
+from decmesh.launch.run import Placement
 from protocol.process.stop_signals import (
     StoppedError,
 )
 from protocol.robot.scenario import Scenario
-
-if TYPE_CHECKING:
-    from decmesh.plots.experiment_files import File
 
 CONTROLLERS = ("original", "distributed")
 """The runs of the paper's experiment, in order."""
@@ -69,66 +67,43 @@ def paper(
     _print_notes(scenario, settings or [], twin=twin)
     check_emulation(scenarios[0])
     folder = new_folder(out_folder, scenarios[0].name)
-    run_folders = [new_folder(folder / name, name) for name in CONTROLLERS]
     runs: list[RunOutcome] = []
     gate = GateOptions(strict, allow or ())
     try:
-        rendered = _run_both(scenarios, run_folders, runs, gate, twin=twin)
+        files = _run_experiment(scenarios, folder, runs, gate, twin=twin)
     except StoppedError:
         print_stopped(
             runs, partial(_print_unfinished_paper, runs, gate, as_json=as_json, verbose=verbose)
         )
         raise
-    files = _write_figures(runs, folder, rendered)
     _print_paper(runs, files, gate, as_json=as_json, verbose=verbose)
     raise typer.Exit(exit_code(runs, gate))
 
 
-def _run_both(
+def _run_experiment(
     scenarios: Sequence[Scenario],
-    folders: Sequence[Path],
+    folder: Path,
     runs: list[RunOutcome],
     gate: GateOptions,
     *,
     twin: bool,
-) -> "list[tuple[File, bytes]]":
-    """Append each run to `runs`, and return the figure files that were rendered meanwhile.
-
-    Nothing is drawn beside a realtime run, whose results depend on the load. Raises `StoppedError`.
-    """
-    overlaps = usable_cores() > 1 and scenarios[0].realtime is None
-    preload = _preload_figures if overlaps else None
-
-    def run(scenario: Scenario, folder: Path) -> None:
-        label = folder.name
-        runs.append(
-            run_and_record(scenario, folder, twin=twin, label=label, gate=gate, preload=preload)
-        )
-        if runs[-1].stop is not None:
-            raise runs[-1].stop
-
-    run(scenarios[0], folders[0])
-    if not overlaps:
-        run(scenarios[1], folders[1])
-        return []
-    from decmesh.plots.experiment_files import render_in_advance
-
-    with render_in_advance(runs[0].finished.trajectory) as take_rendered:
-        run(scenarios[1], folders[1])
-        return take_rendered()
-
-
-def _preload_figures() -> None:
-    import decmesh.plots.experiment_files  # noqa: F401 - loaded ahead of its use
-
-
-def _write_figures(
-    runs: Sequence[RunOutcome], folder: Path, rendered: "Sequence[tuple[File, bytes]]"
 ) -> list[Path]:
-    from decmesh.plots.experiment_files import write_experiment_figures
+    """Append each run to `runs`, and return the files of the figures. Raises `StoppedError`."""
+    from decmesh.plots import experiment_files
 
-    original, distributed = (outcome.finished.trajectory for outcome in runs)
-    return write_experiment_figures(original, distributed, folder, rendered)
+    run_folders = [new_folder(folder / name, name) for name in CONTROLLERS]
+    in_advance = all(map(experiment_files.can_render_in_advance, scenarios))
+    run = partial(
+        run_and_record, twin=twin, gate=gate, placement=Placement(shares_session=in_advance)
+    )
+    rendering = experiment_files.render_in_advance(scenarios) if in_advance else nullcontext(list)
+    with rendering as rendered:
+        for scenario, run_folder in zip(scenarios, run_folders, strict=True):
+            runs.append(run(scenario, run_folder, label=run_folder.name))
+            if runs[-1].stop is not None:
+                raise runs[-1].stop
+        original, distributed = (outcome.finished.trajectory for outcome in runs)
+        return experiment_files.write_experiment_figures(original, distributed, folder, rendered)
 
 
 def _print_notes(source: str, settings: Sequence[str], *, twin: bool) -> None:

@@ -95,13 +95,11 @@ def run_and_record(
     gdb: GdbTarget | None = None,
     placement: Placement = ANYWHERE,
     on_summary: OnSummary | None = None,
-    preload: Callable[[], None] | None = None,
 ) -> RunOutcome:
     """Run with a progress bar, then write `summary.json` and `run.mcap` from the spool.
 
     Unless the run was stopped, `on_summary` receives its analysis before the files are written.
     A stopped run gets these files too. Raises `StoppedError` if it recorded nothing to summarise.
-    `preload` imports the caller's further modules while the processes start.
     """
     remember_run(folder)
     _print_notes(scenario, folder, twin=twin)
@@ -116,7 +114,7 @@ def run_and_record(
                 by_hand=by_hand,
                 namespaces=namespaces,
                 cable_losses=cable_losses,
-                watch=LaunchWatch(bar, log, partial(_preload_analysis, preload)),
+                watch=LaunchWatch(bar, log, _preload_analysis),
                 plant_options=plant_options,
                 gdb=gdb,
                 placement=placement,
@@ -168,15 +166,11 @@ def _print_notes(scenario: Scenario, folder: Path, *, twin: bool) -> None:
         log(line)
 
 
-def _preload_analysis(preload_more: Callable[[], None] | None) -> None:
+def _preload_analysis() -> None:
     """Import the analysis modules while the processes start, to save time after the run."""
     with signals_deferred:  # A stopped run needs these modules fully imported.
         import decmesh.metrics.results
         import decmesh.text.run_output  # noqa: F401 - loaded ahead of their use
-
-    if preload_more is not None:
-        with signals_deferred:
-            preload_more()
 
 
 def _summarise(

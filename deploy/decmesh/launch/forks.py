@@ -17,7 +17,7 @@ import struct
 import sys
 import time
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import (
     ExitStack,
@@ -28,6 +28,7 @@ from contextlib import (
     suppress,
 )
 from functools import partial
+from io import BytesIO
 from itertools import islice
 from multiprocessing import current_process, get_context
 from multiprocessing.connection import Connection
@@ -204,40 +205,61 @@ def _receive_items(
 
 
 @contextmanager
-def run_when_idle(work: Callable[[], Iterator[Result]]) -> Iterator[Callable[[], list[Result]]]:
-    """Compute items of built-in types in a fork that yields its core to any other process.
+def run_when_idle(
+    prepare: Callable[[], Sequence[Iterator[Result]]], processes: int
+) -> Iterator[Callable[[], list[Result]]]:
+    """Compute items of built-in types in forks that yield their cores to other processes.
 
-    The function that is yielded ends the fork, and returns the items that it has completed. It
-    never waits for more, because a busy machine may leave the fork no time at all.
+    `prepare` runs once, in the first fork, and returns an iterator for each of the `processes`.
+    Their output is discarded. With autogroup scheduling (sched(7)), Linux shares a core equally
+    between sessions, so the forks yield only to processes of this session.
+
+    The function that is yielded returns the items that are complete. It never waits for more,
+    because a busy machine may leave the forks no time at all.
     """
     with ExitStack() as cleanup:
-        take: Callable[[], list[Result]] = list
+        files: list[IO[bytes]] = []  # Pipes would fill up.
         with suppress(OSError):
             if can_fork():
-                file = cleanup.enter_context(TemporaryFile())  # A pipe would fill up.
-                started = _start(partial(_store_items, work, file))
-                cleanup.callback(_stop, *started)
-                take = partial(_stored_items, started, file)
-        yield take
+                files += (cleanup.enter_context(TemporaryFile()) for _ in range(processes))
+                work = partial(_store_when_idle, prepare, files)
+                cleanup.callback(_stop, *_start(partial(_silently, work, (1, 2))))
+        yield lambda: [item for file in files for item in _stored_items(file)]
 
 
-def _store_items(work: Callable[[], Iterator[Any]], file: IO[bytes]) -> None:
+def _store_when_idle(
+    prepare: Callable[[], Sequence[Iterator[Any]]], files: Sequence[IO[bytes]]
+) -> None:
     os.nice(NICENESS_MAX)
     if sys.platform == "linux":  # With niceness alone, it would finish its time slice first.
         with suppress(OSError):
             os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
-    for item in work():
+    first, *others = zip(prepare(), files, strict=True)
+    for items, file in others:
+        if os.fork() == 0:  # `multiprocessing` allows a daemon no children.
+            try:
+                request_kill()
+                _store_items(items, file)
+            finally:
+                os._exit(0)
+    _store_items(*first)
+    for _ in others:
+        os.wait()
+
+
+def _store_items(items: Iterator[Any], file: IO[bytes]) -> None:
+    for item in items:
         marshal.dump(item, file, MARSHAL_VERSION)
         file.flush()
 
 
-def _stored_items(started: tuple[Any, Any], file: IO[bytes]) -> list[Any]:
-    _stop(*started)
-    file.seek(0)
+def _stored_items(file: IO[bytes]) -> list[Any]:
+    # The fork shares the file's position, which `pread` does not move.
+    stored = BytesIO(os.pread(file.fileno(), os.fstat(file.fileno()).st_size, 0))
     items = []
     with suppress(EOFError):  # Also after an item that was cut off.
         while True:
-            items.append(marshal.load(file))  # noqa: S302 - from a fork of this process
+            items.append(marshal.load(stored))  # noqa: S302 - from a fork of this process
     return items
 
 

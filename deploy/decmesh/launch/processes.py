@@ -94,12 +94,13 @@ class Processes:
         hosts: Hosts | None = None,
         gdb: GdbTarget | None = None,
         spool: Path | None = None,
+        shares_session: bool = False,
     ) -> None:
         self.scenario = scenario
         self.folder = Path(os.path.abspath(folder))  # noqa: PTH100 - keeps symlinks unresolved
         self.watch = watch
         self.plant_options = [*plant_options, *(["--by-hand"] if by_hand else [])]
-        self.children = Children(watch.on_line)
+        self.children = Children(watch.on_line, shares_session=shares_session)
         self._hosts = hosts
         """The network namespaces in which to start the processes, if any."""
         self._gdb = gdb

@@ -1,6 +1,7 @@
 """Runs a scenario, as separate processes or in-process, and writes its spool to a folder."""
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -21,12 +22,14 @@ SUMMARY = "summary.json"
 
 
 class Placement(NamedTuple):
-    """The places of a plant that other programs rely on."""
+    """The places of a run that other processes rely on."""
 
     spool: Path | None = None
     """A spool that is kept after the run. Its folder selects the robot in `--rig`."""
     fixed_port: bool = False
     """Whether a base port that is in use is an error. Otherwise the next free one is taken."""
+    shares_session: bool = False
+    """Whether its processes stay in this session, so that `run_when_idle` yields to them."""
 
 
 ANYWHERE = Placement()
@@ -54,8 +57,9 @@ def run(
     A negative code means that the plant or the in-process run was killed. Raises `RunFailedError`
     if the run could not start or reach a regular end.
     """
+    start = partial(Processes, gdb=gdb, shares_session=placement.shares_session)
     if twin:
-        with Processes(scenario, folder, watch, twin=True, gdb=gdb) as processes:
+        with start(scenario, folder, watch, twin=True) as processes:
             return processes.wait()
     if namespaces:
         with virtual_hosts(scenario) as (isolated, hosts):
@@ -65,15 +69,8 @@ def run(
                 Processes(placed, folder, watch, plant_options, hosts=hosts) as processes,
             ):
                 return processes.wait()
-    remote = remote_boards(scenario)
-    if remote and not by_hand:
-        joint, host = remote[0]
-        raise RunFailedError(
-            ExitCode.BAD_INPUT,
-            f"{joint} has host {host}, which is not an address of this machine; start the plant"
-            f" with --by-hand, then start each board on its host: decmesh board {joint}"
-            " --scenario FILE",
-        )
+    if not by_hand:
+        _reject_remote_boards(scenario)
     spool, port = placement.spool, scenario.rig.base_port
     try:
         with claim(scenario, spool.parent if spool else folder, by_hand=by_hand) as placed:
@@ -83,8 +80,8 @@ def run(
                     line = f"port {port} is in use; stop the other run, or add {free}"
                     raise RunFailedError(ExitCode.NO_NETWORK, line)
                 watch.on_line(f"port {port} is in use; this robot uses {placed.rig.base_port}")
-            with Processes(
-                placed, folder, watch, plant_options, by_hand=by_hand, gdb=gdb, spool=spool
+            with start(
+                placed, folder, watch, plant_options, by_hand=by_hand, spool=spool
             ) as processes:
                 if by_hand:
                     for line in _start_lines(processes):
@@ -92,6 +89,17 @@ def run(
                 return processes.wait()
     except NoPortsError as error:
         raise RunFailedError(ExitCode.NO_NETWORK, str(error)) from error
+
+
+def _reject_remote_boards(scenario: Scenario) -> None:
+    if remote := remote_boards(scenario):
+        joint, host = remote[0]
+        raise RunFailedError(
+            ExitCode.BAD_INPUT,
+            f"{joint} has host {host}, which is not an address of this machine; start the plant"
+            f" with --by-hand, then start each board on its host: decmesh board {joint}"
+            " --scenario FILE",
+        )
 
 
 def _start_lines(processes: Processes) -> Iterator[str]:

@@ -1,85 +1,100 @@
-"""The figure files of the paper's experiment: each controller, and their comparison.
+"""The figure files of the paper's experiment, rendered during its runs where possible.
 
-Each file is a task of its own, so that the cores finish together. Its bytes do not depend on the
-process that renders it, or on the files that this process has rendered before.
+Processes in lockstep wait for each other, which leaves the cores idle for part of each tick. Forks
+use that time: they simulate both runs in-process, which is much faster and bit-identical, and
+render their figures. These files are used only if the recorded runs are the same, since a live
+command or a lost board changes a run. All other files are rendered after the runs, in parallel.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
-from functools import cache, partial
+from functools import partial
+from hashlib import sha256
 from itertools import product
 from pathlib import Path
-
-# Matplotlib imports a backend at its first use, which each fork would repeat.
-import matplotlib.backends.backend_agg
-import matplotlib.backends.backend_pdf
-import matplotlib.backends.backend_svg  # noqa: F401
-from matplotlib import style
-from matplotlib.figure import Figure
 
 from decmesh.atomic_file import atomic_file
 from decmesh.launch.forks import map_in_forks, run_when_idle
 from decmesh.launch.machine import usable_cores
-from decmesh.launch.twin import gc_disabled
-from decmesh.plots.figures import CONTROLLERS, FORMATS, STYLE, encode_figure, stacked_figure
-from decmesh.recording.trajectory import Trajectory
+from decmesh.metrics.judging.follow_up import is_built_in
+from decmesh.recording.trajectory import Trajectory, simulated
+from protocol.robot.scenario import Scenario
 
 File = tuple[str, str]
 """The name of a figure, and an extension."""
-TitledRuns = Sequence[tuple[str, Trajectory]]
-SLOWEST_FIRST = "pdf", "svg", "png"
+RenderedFile = tuple[bytes, File, bytes]
+"""The digest of the runs that a file shows, the file, and its content."""
+Rendered = Callable[[], list[RenderedFile]]
+"""Returns the files that are complete so far."""
+FIGURES = "original", "distributed", "comparison"
+FILES = tuple(product(FIGURES, ("svg", "png", "pdf")))
+SLOWEST_FIRST = tuple(product(reversed(FIGURES), ("pdf", "svg", "png")))
+"""The order of rendering, with which the cores finish together."""
+SHARES = SLOWEST_FIRST[:3], SLOWEST_FIRST[3:]
+"""The files of each idle fork. The comparison takes about as long as both other figures."""
 
 
-class _Renderer:
-    """Renders files, and lays each figure out only once."""
+def can_render_in_advance(scenario: Scenario) -> bool:
+    """Return whether there is a core to spare, and a further simulation is harmless.
 
-    def __init__(self, figures: Mapping[str, TitledRuns]) -> None:
-        self._figure = cache(lambda name: _figure(figures[name]))
-
-    def render(self, file: File) -> bytes:
-        name, extension = file
-        with style.context(["default", STYLE]), gc_disabled():
-            return encode_figure(self._figure(name), extension)
+    The results of a realtime run depend on the load, and custom code may have side effects.
+    """
+    has_custom_code = not is_built_in(scenario) or scenario.external or scenario.compiled
+    return usable_cores() > 1 and scenario.realtime is None and not has_custom_code
 
 
-def _figure(runs: TitledRuns) -> Figure:
-    return stacked_figure(runs, strip=any(run.scenario.election.enabled for _title, run in runs))
+def render_in_advance(scenarios: Sequence[Scenario]) -> AbstractContextManager[Rendered]:
+    """Render the files of the original and the distributed scenario; see `run_when_idle`."""
+    return run_when_idle(partial(_simulated_files, scenarios), len(SHARES))
 
 
-def render_in_advance(
-    original: Trajectory,
-) -> AbstractContextManager[Callable[[], list[tuple[File, bytes]]]]:
-    """Render the first controller's files while a core is idle; see `run_when_idle`."""
-    return run_when_idle(partial(_original_files, original))
-
-
-def _original_files(original: Trajectory) -> Iterator[tuple[File, bytes]]:
-    renderer = _Renderer({"original": [("", original)]})
-    return ((file, renderer.render(file)) for file in product(["original"], FORMATS))
+def _simulated_files(scenarios: Sequence[Scenario]) -> list[Iterator[RenderedFile]]:
+    runs = [simulated(scenario) for scenario in scenarios]
+    digest, render = _digest(runs), _renderer(runs)
+    return [((digest, file, render(*file)) for file in share) for share in SHARES]
 
 
 def write_experiment_figures(
-    original: Trajectory,
-    distributed: Trajectory,
-    folder: Path,
-    rendered: Sequence[tuple[File, bytes]] = (),
+    original: Trajectory, distributed: Trajectory, folder: Path, rendered: Rendered = list
 ) -> list[Path]:
-    """Write all files and return their paths. Those not `rendered` yet are drawn in parallel.
-
-    Raises OSError.
-    """
-    figures: dict[str, TitledRuns] = {
-        "original": [("", original)],
-        "distributed": [("", distributed)],
-        "comparison": list(zip(CONTROLLERS, (original, distributed), strict=True)),
-    }
-    renderer, contents = _Renderer(figures), dict(rendered)
-    tasks = [file for file in product(reversed(figures), SLOWEST_FIRST) if file not in contents]
-    results = map_in_forks(lambda i: renderer.render(tasks[i]), len(tasks), usable_cores())
-    contents.update(zip(tasks, results, strict=True))
-    paths = []
-    for name, extension in product(figures, FORMATS):
-        paths.append(folder / f"{name}.{extension}")
-        with atomic_file(paths[-1]) as file:
-            file.write(contents[name, extension])
+    """Write all files and return their paths. Raises OSError."""
+    contents = _contents([original, distributed], rendered)
+    paths = [folder / f"{name}.{extension}" for name, extension in FILES]
+    for file, path in zip(FILES, paths, strict=True):
+        with atomic_file(path) as stream:
+            stream.write(contents[file])
     return paths
+
+
+def _contents(runs: Sequence[Trajectory], rendered: Rendered) -> dict[File, bytes]:
+    """Take the files that were rendered from the same runs, and render the others."""
+    recorded = _digest(runs)
+
+    def usable() -> dict[File, bytes]:
+        return {file: content for digest, file, content in rendered() if digest == recorded}
+
+    if len(contents := usable()) == len(FILES):
+        return contents
+    render = _renderer(runs)
+    contents = usable()  # The forks have continued while Matplotlib was imported.
+    tasks = [file for file in SLOWEST_FIRST if file not in contents]
+    results = map_in_forks(lambda i: render(*tasks[i]), len(tasks), usable_cores())
+    return contents | dict(zip(tasks, results, strict=True))
+
+
+def _renderer(runs: Sequence[Trajectory]) -> Callable[[str, str], bytes]:
+    from decmesh.plots.experiment_figures import ExperimentFigures  # noqa: PLC0415 - slow to import
+
+    return ExperimentFigures(*runs).render
+
+
+def _digest(runs: Sequence[Trajectory]) -> bytes:
+    """Hash the inputs of the runs, their motion, and the boards' states that the figures show."""
+    digest = sha256()
+    for run in runs:
+        digest.update(
+            repr((run.scenario.digest, run.events, run.ending, run.state_sha256)).encode()
+        )
+        for part in run.blocks():
+            digest.update(part.state.astype("i1").tobytes() + part.enabled.astype("i1").tobytes())
+    return digest.digest()

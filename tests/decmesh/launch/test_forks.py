@@ -99,21 +99,29 @@ def test_prefetching_fork_exits_with_its_parent() -> None:
 
 
 IDLE_SCRIPT = """
-import json, os, signal
+import json, os, signal, sys
 from decmesh.launch.forks import run_when_idle
 
-def work():
+def items(size):
+    print("discarded", flush=True)
     yield os.getpid(), os.nice(0)
-    yield bytes(1_000_000)
+    yield bytes(size)
     os.write(done, b"x")
     signal.pause()
     yield "unfinished"
 
 wait, done = os.pipe()
-with run_when_idle(work) as take:
-    os.read(wait, 1)
-    (pid, niceness), large = take()
-print(json.dumps([pid != os.getpid(), niceness, len(large), os.path.exists(f"/proc/{pid}")]))
+processes = 2 if sys.platform == "linux" else 1  # Only Linux kills the fork of a fork.
+with run_when_idle(lambda: [items(1_000_000) for _ in range(processes)], processes) as take:
+    for _ in range(processes):
+        os.read(wait, 1)
+    taken = take()
+    assert take() == taken
+os.close(done)
+assert not os.read(wait, 1)  # All forks have exited.
+pids, niceness = zip(*taken[::2])
+distinct = len({*pids} - {os.getpid()}) == processes
+print(json.dumps([distinct, *{*niceness}, *{*map(len, taken[1::2])}]))
 """
 KEEP_PRIORITY = """
 import os
@@ -125,4 +133,4 @@ os.sched_setscheduler = lambda *_: None
 
 
 def test_idle_work_returns_its_complete_items_without_waiting_for_the_rest() -> None:
-    assert run(KEEP_PRIORITY + IDLE_SCRIPT) == [True, 19, 1_000_000, False]
+    assert run(KEEP_PRIORITY + IDLE_SCRIPT) == [True, 19, 1_000_000]

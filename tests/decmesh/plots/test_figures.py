@@ -1,6 +1,6 @@
 import sys
 from dataclasses import replace
-from itertools import islice, pairwise
+from itertools import pairwise
 from pathlib import Path
 from subprocess import run as run_process
 
@@ -10,7 +10,12 @@ import pytest
 from decmesh.launch.twin import run_twin
 from decmesh.plots import experiment_files
 from decmesh.plots.drawing import POSES, equidistant_samples
-from decmesh.plots.experiment_files import write_experiment_figures
+from decmesh.plots.experiment_files import (
+    FILES,
+    _digest,
+    can_render_in_advance,
+    write_experiment_figures,
+)
 from decmesh.plots.figures import (
     _frame,
     _motion,
@@ -37,18 +42,54 @@ def distributed() -> Trajectory:
 def test_figures_are_identical_on_any_number_of_cores(distributed, tmp_path, monkeypatch):
     original = run("election.enabled=false")
 
-    def written(cores, rendered=()):
+    def written(cores, rendered=list):
         monkeypatch.setattr(experiment_files, "usable_cores", lambda: cores)
         paths = write_experiment_figures(original, distributed, tmp_path, rendered)
         return {path.name: path.read_bytes() for path in paths}
 
     files, names = written(1), ("original", "distributed", "comparison")
-    assert files == written(2, [*islice(experiment_files._original_files(original), 2)])
+    shares = experiment_files._simulated_files([original.scenario, distributed.scenario])
+    in_advance = [*map(next, shares)]
+    assert {digest for digest, *_ in in_advance} == {_digest([original, distributed])}
+    of_other_runs = b"digest", ("original", "png"), b"content"
+    assert files == written(2, lambda: [*in_advance, of_other_runs])
     assert list(files) == [f"{name}.{extension}" for name in names for extension in EXTENSIONS]
     assert [b"Enabled" in files[f"{name}.svg"] for name in names] == [False, True, True]
     assert b"Original:" in files["comparison.svg"]
     assert b"<dc:date>" not in files["original.svg"]
     assert b"CreationDate" not in files["original.pdf"]
+
+
+def test_files_of_the_same_runs_are_not_rendered_again(distributed, tmp_path):
+    runs = distributed, distributed
+    rendered = [(_digest(runs), file, ".".join(file).encode()) for file in FILES]
+    paths = write_experiment_figures(*runs, tmp_path, lambda: rendered)
+    assert [path.read_text() for path in paths] == [path.name for path in paths]
+
+
+def test_digest_covers_the_motion_the_boards_and_the_events(distributed):
+    pushed = run("event=[{at_s=0.1, do='push', segment='trunk', force_n=10.0, duration_s=0.1}]")
+    changes = [
+        {name: getattr(distributed, name) + 1} for name in ("angles_rad", "state", "enabled")
+    ]
+    changes += {"events": pushed.events}, {"scenario": pushed.scenario}, {"ending": "stopped"}, {}
+    assert len({_digest([replace(distributed, **each)]) for each in changes}) == len(changes)
+
+
+@pytest.mark.parametrize(
+    ("cores", "overrides", "expected"),
+    [
+        (2, [], True),
+        (1, [], False),
+        (2, ["run.mode=realtime"], False),
+        (2, ["board.knee.command=['true']"], False),
+    ],
+)
+def test_only_built_in_boards_in_lockstep_render_in_advance(
+    cores, overrides, expected, monkeypatch
+):
+    monkeypatch.setattr(experiment_files, "usable_cores", lambda: cores)
+    assert can_render_in_advance(load("paper", overrides)) == expected
 
 
 @pytest.mark.slow
