@@ -17,7 +17,8 @@ from typing import Literal, NamedTuple
 from protocol.robot.loop_rates import loop_rate_hz, lowest_rate_hz, rate_text
 from protocol.robot.scenario import Scenario
 
-Cause = Literal["robot", "other-processes", "stalls", "unknown"]
+Cause = Literal["robot", "other-processes", "stalls", "unknown", "custom-code"]
+"""Only the boards' traces show `custom-code`, so the analysis of the run finds that one."""
 
 MISSED_SHARE_MAX = 0.01
 """A host holds a rate if at most this share of the deadlines is missed."""

@@ -146,9 +146,13 @@ class Result:
                 )
 
     def _follow_up_now(self, origin: InProcessRun | Spool, custom: CustomParts) -> None:
-        """Simulate the follow-up of custom code, before the script can change that code."""
+        """Simulate the follow-up or lockstep repeat, before the script can change its code."""
         spool = origin.without_ticks if isinstance(origin, InProcessRun) else origin
-        if spool.outcome is not None and spool.outcome.ending == COMPLETE:
+        if self.scenario.realtime is not None and self._recording.trajectory.ticks:
+            self._analysis.lockstep_repeat = RunAnalysis(
+                self._recording, follow_up=FollowUpPolicy.GATE, custom=custom
+            ).needed_repeat()
+        elif spool.outcome is not None and spool.outcome.ending == COMPLETE:
             self._motion.follow_up = RunAnalysis(
                 self.ticks, follow_up=FollowUpPolicy.GATE, custom=custom, facts=spool.facts
             ).follow_up

@@ -120,11 +120,12 @@ def _failed_requirements(judgement: "Judgement") -> "list[Reason]":
 
 def _hot_plug_hint(runs: Sequence[RunOutcome], judgement: "Judgement") -> str:
     """Name `--hot-plug` if the run of `run` or `plant` has failed because a process ended."""
-    from decmesh.metrics.judging.kinds import VerdictKind
+    from decmesh.metrics.judging.kinds import Category, VerdictKind
     from plant_server.session.termination import DIED
 
     is_counted = any(reason.kind == VerdictKind.BOARD_DEATH for reason in judgement.reasons)
-    if len(runs) == 1 and is_counted:
+    is_by_host = any(reason.category is Category.HOST_LIMIT for reason in judgement.reasons)
+    if len(runs) == 1 and is_counted and not is_by_host:
         deaths = runs[0].finished.summary["deaths"]
         if any(death["why"] == DIED for death in deaths):
             return "to stop boards on purpose, add --hot-plug"

@@ -18,6 +18,7 @@ from decmesh.metrics.judging.follow_up import (
     FACT,
     FollowUp,
     FollowUpPolicy,
+    LockstepRepeat,
     OpenFault,
     StoredJudging,
     awaits_leader,
@@ -27,11 +28,12 @@ from decmesh.metrics.judging.follow_up import (
 )
 from decmesh.metrics.judging.follow_up_run import Continued, simulate_follow_up
 from decmesh.metrics.judging.gates import verdict_gate
-from decmesh.metrics.judging.host_limit import host_limit
+from decmesh.metrics.judging.host_limit import with_host_limit
 from decmesh.metrics.judging.judgement import Gate, Judgement, Reason, Status, judge
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from decmesh.metrics.judging.late_elections import with_late_elections
 from decmesh.metrics.judging.late_faults import late_reason, obstacle_reason
+from decmesh.metrics.judging.lockstep_repeat import repeat_in_lockstep
 from decmesh.metrics.judging.reasons import run_reasons
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import leader_wait_s, requirement_results
@@ -42,6 +44,7 @@ from decmesh.metrics.summary import Summary, summary
 from decmesh.recording.arrays import Recording
 from decmesh.recording.trajectory import Trajectory
 from module_agent.assembly import SANDBOXED, CustomParts
+from plant_server.session.record import NATURAL_ENDINGS
 from protocol.robot.scenario import Scenario
 
 
@@ -74,6 +77,8 @@ class RunAnalysis(RunMetrics):
         self._launched = launched
         self._follows_faults = follow_up is not FollowUpPolicy.REQUIREMENTS
         self._is_test = follow_up is FollowUpPolicy.TEST
+        self.lockstep_repeat = self._stored.lockstep_repeat
+        """The repeat of a realtime run, once its verdict has needed one."""
         self._measures: dict[str, float | None] = {}
 
     @cached_property
@@ -192,8 +197,23 @@ class RunAnalysis(RunMetrics):
             return self.whole.judgement
         reasons = run_reasons(self, self._observed_verdicts, self._lost_events, self.requirements)
         judgement = judge(self.ending, [*reasons, *filter(None, [self.late_reason])])
-        limit = host_limit(self, judgement.counted(self.gate))
-        return judgement if limit is None else Judgement.of([limit, *judgement.reasons])
+        return with_host_limit(self, judgement, self.gate, self._repeated_in_lockstep)
+
+    def _repeated_in_lockstep(self) -> LockstepRepeat | None:
+        """Return the stored repeat, or simulate it. A stopped run must end soon, and gets none."""
+        run = self.trajectory
+        may_simulate = run.ending in NATURAL_ENDINGS and self._policy.may_repeat(run.scenario)
+        if self.lockstep_repeat is None and may_simulate:
+            self.lockstep_repeat = repeat_in_lockstep(
+                self, self._facts, self._custom, self._launched
+            )
+        return self.lockstep_repeat
+
+    def needed_repeat(self) -> LockstepRepeat | None:
+        """Return the repeat in lockstep, simulating it only if the verdict depends on it."""
+        if self.realtime is not None:
+            _ = self.judgement
+        return self.lockstep_repeat
 
     @property
     def gate(self) -> Gate:
@@ -215,10 +235,11 @@ class RunAnalysis(RunMetrics):
 
     @property
     def judged_recording(self) -> Recording:
-        """The analysed recording, with the follow-up, `strict` and `allow` among its facts."""
+        """The analysed recording, with the simulated results, `strict` and `allow` as facts."""
         assert self.recording is not None
         facts = {name: value for name, value in self.recording.facts.items() if name != FACT}
-        stored = StoredJudging(self.follow_up, self.strict, self.allow)
+        repeat = self.needed_repeat()
+        stored = StoredJudging(self.follow_up, self.strict, self.allow, repeat)
         if stored != StoredJudging():
             facts[FACT] = msgspec.json.decode(msgspec.json.encode(stored))
         return replace(self.recording, facts=facts)

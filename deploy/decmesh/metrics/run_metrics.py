@@ -27,6 +27,8 @@ from decmesh.metrics.network.failover import Failover, FailoverSummary, failover
 from decmesh.metrics.network.heals import HealTiming, heal_timings, slower_heals
 from decmesh.metrics.network.latency import Distribution, decisions_ns, spread
 from decmesh.metrics.network.link_counts import LinkCounts, counts
+from decmesh.metrics.network.own_overruns import OwnOverruns, own_overruns
+from decmesh.metrics.network.plant_stalls import StallLoss, stall_losses
 from decmesh.metrics.network.plugs import PlugTiming, plug_timings
 from decmesh.metrics.network.realtime_summary import RealtimeKeys, realtime_summary
 from decmesh.metrics.network.time_to_leader import TimeToLeader, time_to_leader
@@ -138,7 +140,20 @@ class RunMetrics:
     def realtime(self) -> RealtimeKeys | None:
         """The statistics of `realtime_times`."""
         times = self.realtime_times
-        return None if times is None else realtime_summary(times, self.trajectory.joints)
+        if times is None:
+            return None
+        return realtime_summary(times, self.trajectory.joints, self.own_overruns)
+
+    @cached_property
+    def own_overruns(self) -> list[OwnOverruns]:
+        """The realtime boards that missed deadlines because of their custom code."""
+        times = self.realtime_times
+        return [] if times is None else own_overruns(times, self.trajectory.scenario)
+
+    @cached_property
+    def stall_losses(self) -> list[StallLoss]:
+        """The realtime boards that were lost because the plant stalled."""
+        return stall_losses(self.recording) if self.recording and self.realtime_times else []
 
     # Outcome
 

@@ -82,7 +82,9 @@ def verdict(realtime: RealtimeKeys) -> str:
         sentences.append(f"{noun} {', '.join(links)} went silent while the boards were running.")
     if problems:
         lead = "Separately, the" if links else "The"
-        sentences.append(f"{lead} host did not hold the configured rates: {'; '.join(problems)}.")
+        subject = "boards" if realtime.get("miss_cause") == "custom-code" else "host"
+        listed = "; ".join(problems)
+        sentences.append(f"{lead} {subject} did not hold the configured rates: {listed}.")
         if explanation := realtime.get("miss_explanation"):
             known = realtime["miss_cause"] != "unknown"
             sentences.append(f"Cause: {explanation}." if known else f"However, {explanation}.")

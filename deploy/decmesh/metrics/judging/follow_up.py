@@ -45,7 +45,11 @@ class FollowUpPolicy(Enum):
 
     def covers(self, scenario: Scenario) -> bool:
         """Return whether runs of a scenario get the follow-up that they need."""
-        if self is FollowUpPolicy.NEVER or not can_follow(scenario):
+        return can_follow(scenario) and self.may_repeat(scenario)
+
+    def may_repeat(self, scenario: Scenario) -> bool:
+        """Return whether the boards of a scenario can and may run again, in-process."""
+        if self is FollowUpPolicy.NEVER or scenario.rig.commands or scenario.rig.serial:
             return False
         return self is not FollowUpPolicy.BUILT_IN or is_built_in(scenario)
 
@@ -85,12 +89,22 @@ class FollowUp(Struct, frozen=True):
         return any(CATEGORIES.get(problem.kind) is Category.FATAL for problem in self.problems)
 
 
+class LockstepRepeat(Struct, frozen=True):
+    """The result of repeating a realtime run in lockstep."""
+
+    failures: tuple[str, ...] = ()
+    """The kinds of the warnings that fail it."""
+    obstacle: str | None = None
+    """The reason why it has decided nothing; None if it has."""
+
+
 class StoredJudging(Struct, frozen=True, omit_defaults=True):
     """The `FACT` with which a reader of a recording reaches the verdict that the run had."""
 
     follow_up: FollowUp | None = None
     strict: bool = False
     allow: tuple[str, ...] = ()
+    lockstep_repeat: LockstepRepeat | None = None
 
 
 def stored_judging(facts: dict[str, Any]) -> StoredJudging:

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable
 from functools import partial
 from math import radians
-from typing import Any
+from typing import Any, TypeVar
 
 import numpy as np
 from msgspec import UNSET
@@ -34,6 +34,8 @@ SAME_RAD = radians(0.1)
 """A repeat is exact, except that a command that arrived during warm-up comes a few ticks later."""
 Continued = Callable[[int], Trajectory]
 """A run that went on after its end, cut to a number of ticks. It may raise `ConflictError`."""
+HUNG = "custom code hung or exited"
+Result = TypeVar("Result")
 
 
 def simulate_follow_up(
@@ -67,12 +69,20 @@ def simulate_follow_up(
     work = partial(_simulate, metrics, longer_run, known, custom, is_test=is_test)
     if continued or is_built_in(run.scenario):
         return work()
-    timeout_s = TIMEOUT_S_MIN + SLOWDOWN_MAX * run.wall_s * ticks / run.ticks
     try:
-        result = call_isolated(protected_files()(work), timeout_s)
+        result = call_custom_code(work, run, ticks)
     except MachineError as error:
         return _obstructed(error)
-    return result or FollowUp(0.0, obstacle="custom code hung or exited")
+    return result or FollowUp(0.0, obstacle=HUNG)
+
+
+def call_custom_code(work: Callable[[], Result], run: Trajectory, ticks: int) -> Result | None:
+    """Simulate `ticks` of a run again in a fork; None if it hangs or exits.
+
+    Raises `MachineError`.
+    """
+    timeout_s = TIMEOUT_S_MIN + SLOWDOWN_MAX * run.wall_s * ticks / run.ticks
+    return call_isolated(protected_files()(work), timeout_s)
 
 
 def _obstructed(error: Exception) -> FollowUp:

@@ -1,10 +1,12 @@
 """Timing statistics of a realtime run: the key `realtime` of `summary.json`."""
 
+from collections.abc import Sequence
 from typing import TypedDict, cast
 
 import numpy as np
 
 from decmesh.metrics.network.latency import spread
+from decmesh.metrics.network.own_overruns import OwnOverruns, overrun_diagnosis
 from decmesh.recording.realtime_times import RealtimeBoardTimes, RealtimeTimes
 from decmesh.tabular.column_statistics import integer_sum
 from decmesh.tabular.columns import Floats
@@ -119,16 +121,19 @@ class RealtimeKeys(TypedDict):
     host: HostKeys | None
     """Load of the plant's host; null if it was not measured."""
     miss_cause: str | None
-    """`robot`, `other-processes`, `stalls` or `unknown`; null without `host`, or if no board
-    missed more than 1 % of its deadlines and the plant did not slip."""
+    """`custom-code`, or from `host`: `robot`, `other-processes`, `stalls` or `unknown`. Null if
+    none applies, or if no board missed more than 1 % of its deadlines and the plant did not slip.
+    """
     suggested_rate_hz: float | None
-    """Estimate of a rate that the host can hold; null for stalls, without a known cause,
-    or if no valid rate is low enough."""
+    """Estimate of a rate that the host can hold; null for stalls and custom code, without a known
+    cause, or if no valid rate is low enough."""
     miss_explanation: str | None
     """The cause and the advice as text; null without `miss_cause`."""
 
 
-def realtime_summary(times: RealtimeTimes, joints: list[str]) -> RealtimeKeys:
+def realtime_summary(
+    times: RealtimeTimes, joints: list[str], overruns: Sequence[OwnOverruns] = ()
+) -> RealtimeKeys:
     """Summarise the timing of all boards. A socket that stayed empty has none."""
     boards: dict[str, BoardKeys] = {}
     for index, (joint, board) in enumerate(zip(joints, times.boards, strict=True)):
@@ -145,7 +150,9 @@ def realtime_summary(times: RealtimeTimes, joints: list[str]) -> RealtimeKeys:
         }
     missed = sum(keys["late"] + keys["skipped"] for keys in boards.values())
     slow = any((keys["missed_share"] or 0.0) > MISSED_SHARE_MAX for keys in boards.values())
-    diagnosis = times.diagnosis if slow or times.slipped_s else None
+    diagnosis = overrun_diagnosis(overruns) or (
+        times.diagnosis if slow or times.slipped_s else None
+    )
     return {
         "missed_share": _share(missed, sum(keys["periods"] for keys in boards.values())),
         "missed": times.policy,

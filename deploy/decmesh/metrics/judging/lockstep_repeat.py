@@ -1,0 +1,98 @@
+"""The repeat of a realtime run in lockstep, which shows the failures that need no slow host.
+
+It runs in-process, with the commands that the run received. As with a follow-up, `FollowUpPolicy`
+decides whether custom code may run again, and the recording stores the result.
+"""
+
+from collections.abc import Iterator
+from dataclasses import replace as replace_fields
+from operator import attrgetter
+from typing import Any
+
+from msgspec.structs import replace
+
+from decmesh.launch.machine_errors import MachineError, note_error
+from decmesh.metrics.injected.lost_events import pending_events
+from decmesh.metrics.judging.follow_up import LockstepRepeat, is_built_in
+from decmesh.metrics.judging.follow_up_run import HUNG, call_custom_code
+from decmesh.metrics.judging.gates import FAILURES
+from decmesh.metrics.judging.kinds import Category
+from decmesh.metrics.judging.reasons import run_reasons
+from decmesh.metrics.judging.verdicts import verdicts
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.recording.continuation import continuation
+from decmesh.recording.trajectory import simulated
+from module_agent.assembly import CustomParts
+from plant_server.session.record import COMPLETE
+from protocol.process.streams import one_line
+from protocol.robot.events import Admission, Departure, Event
+from protocol.robot.host_paths import with_code_paths
+from protocol.robot.leader_events import LeaderEvent
+from protocol.robot.scenario import ConflictError, Scenario, ScenarioError, ScenarioEvent
+
+MARGIN_S = 2.0
+"""The repeat outlasts the run by this time, because the same fall comes later with less delay."""
+
+
+def repeat_in_lockstep(
+    metrics: RunMetrics, facts: dict[str, Any], custom: CustomParts, launched: Scenario | None
+) -> LockstepRepeat:
+    """Simulate the repeat. `launched` has the paths of the custom code, which a recording lacks."""
+    run = metrics.trajectory
+    ticks = run.end_tick + round(MARGIN_S / run.tick_s)
+
+    def failures() -> LockstepRepeat:
+        try:
+            scenario = _in_lockstep(_recorded_scenario(metrics, facts, ticks))
+            repeat = RunMetrics(simulated(with_code_paths(scenario, launched or scenario), custom))
+        except (ConflictError, ScenarioError, OSError) as error:
+            return _obstructed(error)
+        kinds = (
+            reason.kind
+            for reason in run_reasons(repeat, verdicts(repeat), (), ())
+            if reason.category in FAILURES or reason.category is Category.FAULTY_ELECTIONS
+        )
+        return LockstepRepeat(tuple(dict.fromkeys(filter(None, kinds))))
+
+    if is_built_in(run.scenario):
+        return failures()
+    try:
+        return call_custom_code(failures, run, ticks) or LockstepRepeat(obstacle=HUNG)
+    except MachineError as error:
+        return _obstructed(error)
+
+
+def _obstructed(error: Exception) -> LockstepRepeat:
+    note_error(error)
+    return LockstepRepeat(obstacle=one_line(str(error)))
+
+
+def _recorded_scenario(metrics: RunMetrics, facts: dict[str, Any], ticks: int) -> Scenario:
+    """Return the run's commands, and those that a fall prevented, such as the end of a fault."""
+    run = metrics.trajectory
+    scenario = continuation(replace_fields(run, events=[*_without_stalls(metrics)]), facts, ticks)
+    pending = [] if run.ending == COMPLETE else pending_events(run.scenario, run.events)
+    events = [*scenario.events, *(each for each in pending if isinstance(each, ScenarioEvent))]
+    return replace(
+        scenario,
+        events=tuple(sorted(events, key=attrgetter("tick"))),
+        leader_events=tuple(each for each in pending if isinstance(each, LeaderEvent)),
+    )
+
+
+def _without_stalls(metrics: RunMetrics) -> Iterator[tuple[int, Event]]:
+    """Yield the recorded events, except for the outages that the host caused."""
+    losses, absent = {(loss.board, loss.tick) for loss in metrics.stall_losses}, set[int]()
+    for tick, event in metrics.trajectory.events:
+        if isinstance(event, Departure) and (event.board, tick) in losses:
+            absent.add(event.board)
+        elif isinstance(event, Admission) and event.board in absent:
+            absent.remove(event.board)
+        else:
+            yield tick, event
+
+
+def _in_lockstep(scenario: Scenario) -> Scenario:
+    boards = tuple(replace(board, ticks_per_period=None) for board in scenario.boards)
+    rig = replace(scenario.rig, transport="stream")
+    return replace(scenario, realtime=None, boards=boards, rig=rig)

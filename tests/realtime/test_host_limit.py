@@ -1,0 +1,200 @@
+"""A slow host is blamed only for the failures that it causes."""
+
+from dataclasses import replace
+from functools import cache
+
+import pytest
+
+from decmesh.metrics import analysis as analysis_module
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.verdict_text import verdict_text
+from decmesh.scenario.load import load
+from decmesh.text.realtime_table import verdict
+from plant_server.session.record import TickWallTimes
+from protocol.process.miss_causes import HostLoad, diagnose, rates_of
+from tests.decmesh.recordings import read_back
+from tests.realtime.robot import MS, Host, RealtimeRobot
+
+pytestmark = pytest.mark.slow
+
+HIP, ALL_BOARDS = 2, (0, 1, 2)
+BUSY = Host(busy=0.03, busy_ns=10 * MS)
+OVERLOADED = Host(busy=0.5, busy_ns=400 * MS)
+TOPPLING_PUSH = "event=[{at_s=0.1, do='push', segment='trunk', force_n=3000, duration_s=0.5}]"
+SHORT_CUT = "event=[{at_s=0.05, do='cut', link='knee-hip', duration_s=0.02}]"
+TWIN = "repeat the command with --twin --set run.mode=lockstep in place of its realtime options"
+
+
+def scenario_of(*settings, name="paper"):
+    return load(name, ["run.mode=realtime", "realtime.rate_hz=250", "run.duration_s=2", *settings])
+
+
+@cache
+def recorded(is_overloaded, *settings, name="paper"):
+    host = OVERLOADED if is_overloaded else BUSY
+    return read_back(RealtimeRobot(scenario_of(*settings, name=name), host).spool())
+
+
+def line(analysis):
+    return verdict_text(analysis.judgement.counted(analysis.gate))
+
+
+def judged(recording, policy=FollowUpPolicy.BUILT_IN):
+    return RunAnalysis(recording, follow_up=policy)
+
+
+def test_a_fall_that_lockstep_has_too_is_a_failure():
+    analysis = judged(recorded(False, TOPPLING_PUSH))
+    assert analysis.realtime["missed_share"] > 0.01
+    assert line(analysis).startswith("FAIL: the body fell")
+    assert "and the same events fail in lockstep [fall]" in line(analysis)
+
+
+@pytest.mark.parametrize("settings", [(), (SHORT_CUT,), ("rig.transport=datagram",)])
+def test_a_fall_that_lockstep_lacks_is_the_limit_of_the_host(settings):
+    analysis = judged(recorded(True, *settings))
+    assert analysis.fell
+    assert line(analysis).startswith("INCONCLUSIVE: the host did not hold the rate")
+    assert analysis.lockstep_repeat.failures == ()
+    assert analysis.lockstep_repeat.obstacle is None
+
+
+def test_the_repeat_ends_a_fault_whose_end_the_fall_prevented():
+    fell_s = RunAnalysis(recorded(True)).simulated_s
+    fault = f"at_s={fell_s - 0.02:.3f}, do='motor', joint='ankle', fault='off', duration_s=0.05"
+    analysis = judged(recorded(True, f"event=[{{{fault}}}]"))
+    assert analysis.ledger.intervals[0].end_tick == analysis.trajectory.end_tick
+    assert analysis.status == "inconclusive"
+
+
+@pytest.mark.parametrize("run", [(False, TOPPLING_PUSH), (True, SHORT_CUT)])
+def test_a_recording_keeps_its_verdict_without_a_simulation(run, monkeypatch):
+    analysis = judged(recorded(*run))
+    stored = analysis.judged_recording
+    monkeypatch.delattr(analysis_module, "repeat_in_lockstep")
+    assert line(RunAnalysis(stored)) == line(analysis)
+
+
+def test_without_a_repeat_a_fall_after_a_fault_fails_and_another_names_the_command():
+    assert RunAnalysis(recorded(True, SHORT_CUT)).status == "fail"
+    assert line(RunAnalysis(recorded(True))).startswith("INCONCLUSIVE")
+    assert TWIN in line(RunAnalysis(recorded(True)))
+
+
+def test_custom_code_runs_again_only_for_a_gate():
+    recording = recorded(False, TOPPLING_PUSH, name="computed-torque")
+    assert judged(recording).needed_repeat() is None
+    launched = scenario_of(name="computed-torque")
+    gate = RunAnalysis(recording, follow_up=FollowUpPolicy.GATE, launched=launched)
+    assert "fall" in gate.needed_repeat().failures
+
+
+def with_stalls(recording):
+    """Add a measurement of the host in which stalls explain the misses."""
+    host = HostLoad(2.0, 0.3, 0.4, 0.0, 0.04, 0.02, 0.0, 0.0)
+    diagnosis = diagnose(host, rates_of(recording.trajectory.scenario))
+    return replace(recording, realtime=replace(recording.realtime, host=host, diagnosis=diagnosis))
+
+
+def test_the_advice_on_stalls_is_no_lower_rate():
+    text = line(judged(with_stalls(recorded(True))))
+    assert "; use a host that does not stall" in text
+    assert "lower" not in text
+
+
+class SlowRobot(RealtimeRobot):
+    """Some boards compute for 6 ms in every 20th iteration, and others may wake late then."""
+
+    def __init__(self, scenario, slow, late=()):
+        super().__init__(scenario)
+        self.slow, self.late = slow, late
+
+    def _wake(self, board, node):
+        is_due = self.now_ns // (4 * MS) % 20 == 0
+        if is_due and board in self.late:
+            self._send(6 * MS, super()._wake, board, node)
+            return
+        usual = self.host
+        if is_due and board in self.slow:
+            self.host = replace(usual, iteration_ns=(6 * MS, 6 * MS + 100_000))
+        super()._wake(board, node)
+        self.host = usual
+
+
+@pytest.mark.parametrize("policy", ["skip", "catch-up"])
+@pytest.mark.parametrize("slow", [(HIP,), ALL_BOARDS])
+def test_the_overruns_of_custom_code_are_no_limit_of_the_host(slow, policy):
+    custom = [
+        f"board.{joint}.controller=computed_torque:ComputedTorque" for joint in ("ankle", "knee")
+    ]
+    scenario = scenario_of(
+        *custom, TOPPLING_PUSH, f"realtime.missed={policy}", name="computed-torque"
+    )
+    analysis = judged(with_stalls(read_back(SlowRobot(scenario, slow).spool())))
+    assert [each.joint for each in analysis.own_overruns] == [scenario.joints[i] for i in slow]
+    cause = f"the custom code of {scenario.joints[slow[0]]} overran its period of 4 ms"
+    assert line(analysis).startswith("FAIL")
+    assert cause in line(analysis)
+    assert analysis.realtime["miss_cause"] == "custom-code"
+    conclusion = verdict(analysis.realtime)
+    assert f"Cause: {cause}" in conclusion
+    assert "host" not in conclusion
+    assert "stall" not in conclusion
+
+
+@pytest.mark.parametrize(("name", "late"), [("paper", ()), ("computed-torque", (0, 1))])
+def test_the_preemption_of_a_board_is_no_overrun_of_its_code(name, late):
+    scenario = scenario_of("run.duration_s=0.5", name=name)
+    analysis = RunAnalysis(read_back(SlowRobot(scenario, (HIP,), late).spool()))
+    assert analysis.realtime["boards"]["hip"]["missed_share"] > 0.03
+    assert analysis.own_overruns == []
+
+
+class PausedRobot(RealtimeRobot):
+    """The plant stalls before tick 200. Some boards are lost at `lost_tick`, and some return."""
+
+    def __init__(self, *, stall_ms=700, lost=ALL_BOARDS, back=ALL_BOARDS, lost_tick=200, frozen=()):
+        super().__init__(scenario_of("run.duration_s=1.8"))
+        self.stall_ms, self.lost, self.back = stall_ms, lost, back
+        self.lost_tick, self.frozen = lost_tick, frozen
+
+    def _tick(self):
+        tick = self.running.plant.tick
+        for board in self.frozen if tick == 100 else ():
+            self.boards[board].dead = True
+        for board in self.lost if tick == self.lost_tick else ():
+            self.unplug(board)
+        for board in self.back if tick == self.lost_tick + 20 else ():
+            self.plug(board)
+        super()._tick()
+
+    def spool(self):
+        spool = super().spool()
+        ticks = (record.tick for record in self.records)
+        opened_ns = (MS * (1000 + tick + self.stall_ms * (tick >= 200)) for tick in ticks)
+        walls = [TickWallTimes(each, (0, 0, 0), each + 1000) for each in opened_ns]
+        return spool._replace(walls=walls)
+
+
+def test_boards_that_a_stall_of_the_plant_disconnects_are_the_limit_of_the_host():
+    recording = read_back(PausedRobot().spool())
+    assert len(recording.trajectory.lost.deaths) == 3
+    for analysis in judged(recording), RunAnalysis(recording):
+        assert line(analysis).startswith("INCONCLUSIVE")
+        assert "the plant stalled for 0.70 s" in line(analysis)
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        pytest.param({"back": (0, 1)}, id="ended-during-the-stall"),
+        pytest.param({"frozen": (HIP,)}, id="frozen-before-the-stall"),
+        pytest.param({"lost": (HIP,), "back": (HIP,), "lost_tick": 600}, id="frozen-after-it"),
+        pytest.param({"lost": (HIP,), "back": (HIP,), "stall_ms": 150}, id="short-stall"),
+    ],
+)
+def test_a_board_that_ends_or_freezes_alone_is_a_failure(changes):
+    analysis = judged(read_back(PausedRobot(**changes).spool()))
+    assert analysis.status == "fail"
+    assert "board-death" in {reason.kind for reason in analysis.judgement.reasons}
