@@ -16,7 +16,7 @@ def test_the_readme_links_an_index_that_lists_every_page_once() -> None:
 
 
 def test_the_architecture_page_lists_every_folder() -> None:
-    tree = section(CHAPTERS / "architecture.md", "Source layout")
+    tree = section(CHAPTERS / "reference/architecture.md", "Source layout")
     shown = re.findall(r"(?:^| )([a-z_]+)/ ", tree, re.MULTILINE)
     folders = [
         name for package in PACKAGES for name in (Path(package).name, *subfolders(ROOT / package))
@@ -29,7 +29,7 @@ def subfolders(package: Path) -> list[str]:
 
 
 def test_the_table_of_the_paper_names_existing_code() -> None:
-    table = section(CHAPTERS / "architecture.md", "The paper in the code")
+    table = section(CHAPTERS / "reference/architecture.md", "The paper in the code")
     rows = re.findall(r"\]\(([\w./]+\.py)\) \| `([\w.]+)` \|", table)
     assert len(rows) == table.count("\n| ") - table.count("\n|---")
     assert "architecture.md#the-paper-in-the-code" in text_of(README)

@@ -54,7 +54,7 @@ REGION = re.compile(
 def documents() -> list[Path]:
     """Return the paths of all documents that may contain generated regions."""
     pages = [
-        path for folder in ("protocol", "deploy/docs") for path in (ROOT / folder).glob("*.md")
+        path for folder in ("protocol", "deploy/docs") for path in (ROOT / folder).rglob("*.md")
     ]
     return [ROOT / "README.md", *sorted(pages)]
 

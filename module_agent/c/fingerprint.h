@@ -1,4 +1,4 @@
-/* The libm fingerprint that a board sends when it enrols (deploy/docs/semantics.md). */
+/* The libm fingerprint that a board sends when it enrols (deploy/docs/reference/execution.md). */
 #pragma once
 
 #define FINGERPRINT_BYTES sizeof "sin=01234567;cos=01234567;atan2=01234567;exp=01234567"

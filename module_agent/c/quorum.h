@@ -1,4 +1,4 @@
-/* The votes and the lease of a quorum election (deploy/docs/consensus.md). */
+/* The votes and the lease of a quorum election (deploy/docs/rounds.md). */
 #pragma once
 
 #include "board_file.h"

@@ -6,7 +6,7 @@ must depend only on its inputs so far: reading a clock, a file or unseeded rando
 run non-deterministic.
 
 The paper's controller is `control.servo.Servo`, and its election rule is
-`election.max_consensus.MaxConsensus`. `deploy/docs/own-controllers.md` has a custom example of each
+`election.max_consensus.MaxConsensus`. `deploy/docs/reference/custom-code.md` has a custom example of each
 interface.
 """
 

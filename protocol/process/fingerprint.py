@@ -5,7 +5,7 @@ fingerprints prove that two machines differ; equal ones do not prove that they a
 
 `libm_fingerprint` has one checksum per function, so each process reports only those that it uses.
 `fingerprint` is one hash of fewer functions, and is all that recordings of 0.1.0 contain.
-`deploy/docs/semantics.md` specifies the format.
+`deploy/docs/reference/execution.md` specifies the format.
 """
 
 import math

@@ -1,4 +1,4 @@
-"""Sizes and round counts of the quorum election (`deploy/docs/consensus.md`)."""
+"""Sizes and round counts of the quorum election (`deploy/docs/rounds.md`)."""
 
 from collections.abc import Iterator
 

@@ -1,6 +1,6 @@
 """Draw the scenario `survivor` in both failsafe modes.
 
-.venv/bin/python -m tests.bench.failsafe --figure deploy/docs/failsafe.png
+.venv/bin/python -m tests.bench.failsafe --figure deploy/docs/images/failsafe.png
 """
 
 import argparse

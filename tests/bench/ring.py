@@ -1,6 +1,6 @@
 """Draw the scenarios `blackout` and `ring` side by side, with their link traffic.
 
-.venv/bin/python -m tests.bench.ring --figure deploy/docs/ring.png
+.venv/bin/python -m tests.bench.ring --figure deploy/docs/images/ring.png
 """
 
 import argparse

@@ -55,7 +55,7 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> Path:
         source.extractall(folder)  # noqa: S202 - the archive was just built here
     (unpacked,) = folder.glob("decmesh-*/")
     assert (unpacked / "CITATION.cff").is_file()
-    assert (unpacked / "deploy" / "docs" / "python.md").is_file()
+    assert (unpacked / "deploy" / "docs" / "reference/python.md").is_file()
     assert (unpacked / "tests" / "conftest.py").is_file()
     build = sys.executable, "-c", BUILD.format(kind="wheel"), folder
     output("env", f"CC={_quick_compiler(folder)}", *build, folder=unpacked)
@@ -86,7 +86,7 @@ def _empty_environment(path: Path) -> Path:
 
 
 def test_the_manual_example_prints_its_documented_output(installed: Path, tmp_path: Path) -> None:
-    code_blocks = blocks(CHAPTERS / "python.md")
+    code_blocks = blocks(CHAPTERS / "reference/python.md")
     ((index, program),) = [
         (i, block) for i, block in enumerate(code_blocks) if block.file == "push.py"
     ]

@@ -10,10 +10,9 @@ import typer
 
 from decmesh.cli.application import app
 from decmesh.cli.study import SWEEP_COMMAND
-from decmesh.launch.twin import run_twin
 from decmesh.scenario.load import load
 from deploy.codegen.contents import headings
-from tests.docs.documents import CHAPTERS, DOCUMENTS, FENCE, ROOT, blocks, section, text_of
+from tests.docs.documents import CHAPTERS, DOCUMENTS, FENCE, ROOT, section, text_of
 
 OTHER_DOCUMENTS = [
     ROOT / "CONTRIBUTING.md",
@@ -42,7 +41,10 @@ def commands_in(text: str) -> list[str]:
 
 
 def test_the_glossary_is_sorted() -> None:
-    for page, title in (("how-it-works.md", "Glossary"), ("compatibility.md", "Stored names")):
+    for page, title in (
+        ("how-it-works.md", "Glossary"),
+        ("reference/compatibility.md", "Stored names"),
+    ):
         table = section(CHAPTERS / page, title)
         terms = re.findall(r"^\| [`-]*([^|`]+)[^|]* \|", table, re.MULTILINE)[1:]
         assert terms
@@ -92,44 +94,3 @@ def test_documented_settings_are_valid(tmp_path: Path) -> None:
     load("paper", sorted(of_realtime))
     for setting in of_two_legs:
         load("biped", [setting])
-
-
-@pytest.mark.slow
-def test_example_scenarios_load_and_the_pole_balances(tmp_path: Path) -> None:
-    examples = [block.text for block in blocks(CHAPTERS / "scenarios.md") if block.kind == "toml"]
-    pole, faults, *others = examples
-    path = tmp_path / "example.toml"
-    for text in (faults, *others):
-        path.write_text(text, encoding="utf-8")
-        load(str(path))
-    path.write_text(pole, encoding="utf-8")
-    _, outcome = run_twin(load(str(path)))
-    assert outcome.ending == "complete"
-    assert abs(outcome.angles_rad[0]) < 0.01
-
-
-@pytest.mark.slow
-def test_example_controllers_match_the_built_in_files(tmp_path: Path) -> None:
-    """The examples equal the files apart from docstring and imports, and the TOML selects them."""
-    examples = blocks(CHAPTERS / "own-controllers.md")
-    listings = [block.text for block in examples if block.kind == "python"]
-    for code, file in zip(listings[:2], ("hysteresis", "computed_torque"), strict=True):
-        source = text_of(ROOT / f"deploy/decmesh/scenarios/{file}.py")
-        _, _, after_docstring = source.split('"""', 2)
-        # The files keep their import paths, because their bytes enter the scenario digest.
-        imports = (
-            "from module_agent.firmware.config import BoardConfig\n"
-            "from module_agent.firmware.controller import"
-        )
-        assert code == after_docstring.lstrip().replace(imports, "from decmesh import BoardConfig,")
-        assert len(code.splitlines()) <= 30
-    by_joint, chosen = (block.text for block in examples if block.kind == "toml")
-    path = tmp_path / "example.toml"
-    path.write_text(by_joint, encoding="utf-8")
-    assert [bool(board.controller) for board in load(str(path)).boards] == [False, False, True]
-    path.write_text(f'extends = "paper"\n{chosen}', encoding="utf-8")
-    scenario = load(str(path))
-    assert scenario.election.rule is not None
-    assert scenario.election.rule.reference == "hysteresis:Hysteresis"
-    servos = [board.controller and board.controller.reference for board in scenario.boards]
-    assert servos == ["computed_torque:ComputedTorque"] * 3

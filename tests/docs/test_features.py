@@ -25,7 +25,7 @@ from tests.docs.documents import CHAPTERS, ROOT, blocks, matches, session, text_
 from tests.module_agent.step.projects import needs_compiler
 from tests.realtime.robot import RealtimeRobot
 
-PAGE = CHAPTERS / "features.md"
+PAGE = CHAPTERS / "reference/features.md"
 TEMPLATES = ROOT / "module_agent" / "c" / "step"
 SOURCE = "board.{joint}.source={source}"
 LAW = "board.{joint}.controller={templates}/servo/servo.c:torque_nm"

@@ -18,8 +18,8 @@ DEVELOPMENT_COMMAND = re.compile(
 
 
 def test_the_index_separates_guides_from_results() -> None:
-    assert {"tutorial.md", "two-legs.md", "mcu.md", "own-robots.md"} <= set(GUIDES)
-    assert not {"performance.md", "tolerance-results.md"} & set(GUIDES)
+    assert {"start.md", "your-robot.md", "reference/firmware.md"} <= set(GUIDES)
+    assert not {"results/performance.md", "results/tolerance.md"} & set(GUIDES)
 
 
 @pytest.mark.parametrize("guide", GUIDES)

@@ -1,15 +1,12 @@
 """Every guide opens with a command and its output, and every long page has a contents list."""
 
 import re
-import shlex
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from deploy.codegen.regions import REGION
-from tests.docs.documents import CHAPTERS, FENCE, Block, blocks, matches, session, text_of
+from tests.docs.documents import CHAPTERS, FENCE, Block, session, text_of
 
 PAGES = sorted(CHAPTERS.glob("*.md"))
 REFERENCES = {
@@ -31,10 +28,6 @@ GUIDES = [page for page in PAGES if page.stem not in {*REFERENCES, "tutorial"}]
 """The tutorial opens with the installation. `test_blocks.py` compares all of its output."""
 INTRODUCTION_LINES_MAX = 12
 LINES_WITHOUT_CONTENTS_MAX = 300
-QUICK = (
-    "bus", "how-it-works", "network", "own-boards", "own-controllers", "scenarios", "stability",
-)  # fmt: skip
-"""Guides whose first command takes a second or two, and that no other test runs."""
 
 
 def opens_with_command_and_output(text: str) -> bool:
@@ -76,27 +69,3 @@ def test_an_opening_needs_both_command_and_output(text: str, expected: bool) -> 
 def test_long_page_has_a_contents_list(page: Path) -> None:
     text = text_of(page)
     assert text.count("\n") <= LINES_WITHOUT_CONTENTS_MAX or "<!-- generated: contents -->" in text
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", QUICK)
-def test_opening_command_prints_the_documented_output(name: str, tmp_path: Path) -> None:
-    check_session(blocks(CHAPTERS / f"{name}.md")[0], tmp_path)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("block", list(filter(session, blocks(CHAPTERS / "verdict.md"))))
-def test_verdict_examples_print_the_documented_output(block: Block, tmp_path: Path) -> None:
-    check_session(block, tmp_path)
-
-
-def check_session(block: Block, folder: Path) -> None:
-    command, output = session(block)
-    child = subprocess.run(
-        [sys.executable, "-m", *shlex.split(command.text)],
-        cwd=folder,
-        capture_output=True,
-        text=True,
-        check=True,
-    )
-    assert matches(output.text, child.stdout), child.stdout

@@ -11,7 +11,7 @@ from decmesh.studies.interpretations.score import score
 from tests.decmesh import recordings
 from tests.docs.documents import CHAPTERS, section, text_of
 
-CHAPTER = CHAPTERS / "paper-reproduction.md"
+CHAPTER = CHAPTERS / "results/paper-reproduction.md"
 COLUMNS = 6
 DERIVATIVE_KICK = ("derivative=error", "torque_limit_nm=1e9")
 ALL_ENABLED_FIRST = "election.protocol=tests.docs.departures:AllEnabledFirst"

@@ -14,7 +14,7 @@ from tests.docs.documents import CHAPTERS, Block, blocks, text_of
 
 pytestmark = pytest.mark.slow
 
-CHAPTER = CHAPTERS / "python.md"
+CHAPTER = CHAPTERS / "reference/python.md"
 NOTEBOOK = CHAPTERS / "push.ipynb"
 ENVIRONMENT = "gymnasium.Env"
 

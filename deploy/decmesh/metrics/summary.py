@@ -46,12 +46,12 @@ class SummaryKeys(TypedDict):
     """Termination reason, e.g. `complete`, `fell`, `diverged`, `stopped`; `cut off` if unknown.
     A run that reached its duration after a collapse has `fell`."""
     collapse: dict[str, Any] | None
-    """The first [collapse](scenarios.md#falls): joint, segment, tick, pose (`hanging`, `on_stop` or
+    """The first [collapse](judging.md#falls): joint, segment, tick, pose (`hanging`, `on_stop` or
     `sagged`), error_deg; null without one."""
     verdicts: list[dict[str, Any]]
     """All warnings about the run; empty if it is healthy."""
     requirements: list[dict[str, Any]]
-    """Each [requirement](verdict.md#requirements) with its value, its limit and a `status`:
+    """Each [requirement](../test.md#requirements) with its value, its limit and a `status`:
     `pass`, `fail`, or `inconclusive` if it is met but the run does not confirm it."""
     ticks: int
     """Ticks after the release of the body."""
@@ -77,7 +77,7 @@ class SummaryKeys(TypedDict):
     consensus: dict[str, Any] | None
     """Election statistics and latency; null if elections are disabled, and with two legs."""
     legs: NotRequired[dict[str, dict[str, Any]]]
-    """Only with [two legs](two-legs.md): for `left` and `right`, the leg's `consensus`, its number
+    """Only with [two legs](../your-robot.md#two-legs): for `left` and `right`, the leg's `consensus`, its number
     of `failed_elections`, and its `foot` with the keys of the tipping margin and the motion."""
     realtime: RealtimeKeys | None
     """Timing statistics; null in lockstep."""
@@ -95,14 +95,14 @@ class SummaryKeys(TypedDict):
     heals: list[dict[str, Any]]
     """Links healed during the run, with the time to the next correct election."""
     lost_redundancy: NotRequired[list[dict[str, Any]]]
-    """Only with [spare links](network.md): each link or board of a ring that was down, as part,
+    """Only with [spare links](../survive.md#network): each link or board of a ring that was down, as part,
     from_s, until_s (null at the end of the run) and the number of outages. It is not a warning."""
     chatter: list[dict[str, Any]]
     """Joints with a sustained, regular torque oscillation."""
     degraded: list[dict[str, Any]]
     """Boards that commanded a non-finite torque: joint, first tick, number of ticks."""
     failsafe: dict[str, Any]
-    """The [failsafe mode](failsafe.md), and each board's time in each state."""
+    """The [failsafe mode](../survive.md), and each board's time in each state."""
     foot: dict[str, Any] | None
     """Tipping margin of the foot, or of the worse of two; null if the body has no foot."""
     sole_needed: dict[str, Any]

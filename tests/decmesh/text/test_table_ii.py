@@ -80,7 +80,7 @@ def test_deviations_are_marked_and_refer_to_the_docs(
     right["indices"]["BS"]["overshoot_deg"] = 0.2
     right["indices"]["KNEE"]["rise_s"] = None
     assert NOTES_PAGE in dict(notes(left, right))["*"]
-    page = (ROOT / "deploy/docs/paper-reproduction.md").read_text(encoding="utf-8")
+    page = (ROOT / "deploy/docs/results/paper-reproduction.md").read_text(encoding="utf-8")
     assert page.startswith(f"# {NOTES_PAGE}\n")
     assert "Notes on Table II" in page
     printed = text(left, right)

@@ -41,7 +41,9 @@ from protocol.wire.timing import TickTiming, Timing
 from protocol.wire.trace import HeardFrame, Trace
 
 README = Path(frames.__file__).parents[1].joinpath("README.md").read_text(encoding="utf-8")
-FORMATS = (Path(frames.__file__).parents[2] / "deploy/docs/formats.md").read_text(encoding="utf-8")
+FORMATS = (Path(frames.__file__).parents[2] / "deploy/docs/reference/files.md").read_text(
+    encoding="utf-8"
+)
 MESSAGES: dict[str, Any] = {
     kind.__name__: kind
     for kind in (

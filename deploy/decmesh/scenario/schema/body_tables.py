@@ -61,7 +61,7 @@ Hinges = Annotated[list[HingeTable], Field(max_length=HINGES_MAX)]
 
 
 class BodyTable(StrictTable):
-    """One planar leg, or [two legs in 3D](two-legs.md)."""
+    """One planar leg, or [two legs in 3D](../your-robot.md#two-legs)."""
 
     legs: Literal[1, 2] = 1
     """With 2, each leg is the chain of the three boards and carries half of the upper body."""
@@ -77,12 +77,12 @@ class BodyTable(StrictTable):
     even if it is unstable in that direction."""
     sideways_gain: Annotated[float, Field(ge=0, le=SIDEWAYS_GAIN_MAX)] = SIDEWAYS_GAIN
     """Moment with which bent knees oppose the trunk's roll, as a multiple of gravity's. 0 turns
-    [sideways balance](two-legs.md#sideways-balance) off."""
+    [sideways balance](../your-robot.md#sideways-balance) off."""
     sideways_kd_s: Annotated[float, Field(ge=0, le=SIDEWAYS_GAIN_MAX)] = SIDEWAYS_KD_S
     """Damping of the roll by bent knees, as a multiple of the body's m g h."""
     rules: LegRules = CURRENT_LEG_RULES
     """Version of the rules for two legs. 1 repeats release 0.4.0, which measures no roll. A file
-    without this key [can get 1](two-legs-reference.md#versions-of-the-rules)."""
+    without this key [can get 1](fail-operational.md#versions-of-the-rules)."""
     trunk: PartTable | None = None
     """The rigid upper body. Default: derived from the boards, as are the hinges."""
     left: Hinges = []

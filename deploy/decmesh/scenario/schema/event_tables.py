@@ -41,7 +41,7 @@ class LinkFaultTable(BaseModel):
     burst_loss: Probability | None = None
     """Probability that a frame is lost in a burst."""
     delay_ms: Milliseconds | None = None
-    """Fixed delay of every frame, [in ticks](fault-reference.md#delays-in-ticks)."""
+    """Fixed delay of every frame, [in ticks](faults.md#delays-in-ticks)."""
     jitter_ms: Milliseconds | None = None
     """Maximum additional delay per frame (uniform), in ticks as the delay is."""
     duplicate: Probability | None = None

@@ -12,9 +12,9 @@ class FailsafeTable(SelectingTable):
 
     mode: FailsafeMode = "basic"
     """The default bridges short gaps and stops a board whose sensor has failed.
-    ["fail-operational"](failsafe.md) keeps the robot standing."""
+    ["fail-operational"](../survive.md) keeps the robot standing."""
     rules: Rules = DEFAULT_RULES
-    """The [version](failsafe.md#versions-of-the-rules) of the fail-operational rules. Version 3 is
+    """The [version](../survive.md#versions-of-the-rules) of the fail-operational rules. Version 3 is
     recommended."""
 
     def resolved(self) -> FailsafeSettings:

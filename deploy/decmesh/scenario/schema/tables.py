@@ -287,12 +287,12 @@ class BoardTable(StrictTable, BoardHardware):
     """Age of the samples that the servo uses; whole ticks, at least one per hop to the top."""
     controller: ControllerReference | None = None
     """Custom control law: a Python class, e.g. my_module:MyServo, or a function in
-    [C or C++](firmware-reference.md#controllers-in-c), e.g. servo.c:torque_nm. Default: the
+    [C or C++](firmware.md#controllers-in-c), e.g. servo.c:torque_nm. Default: the
     paper's servo."""
     params: ParamsTable = {}
     """Parameters of the custom servo or step firmware; they override the top-level ones."""
     source: SourcePaths | None = None
-    """C or C++ file or folder of a [step board](firmware-reference.md#builds), or a list of them,
+    """C or C++ file or folder of a [step board](firmware.md#builds), or a list of them,
     relative to this file. It is built as a host library, or as firmware with an `mcu` table without
     `elf`."""
     include_dirs: IncludeDirs = []
@@ -344,13 +344,13 @@ class ScenarioTable(StrictTable):
     description: str = ""
     """One-line description, shown in reports. It is part of the scenario digest."""
     require: Requirements = []
-    """[Requirements](verdict.md#requirements) on the measures of a run, e.g. `"fell == 0"`. They
+    """[Requirements](../test.md#requirements) on the measures of a run, e.g. `"fell == 0"`. They
     are not part of the scenario digest."""
     allow: Annotated[list[str], Field(max_length=ENTRIES_MAX)] = []
     """Kinds of warnings that do not fail `decmesh test`, e.g. `"chatter"`. They are not part of
     the scenario digest."""
     tolerate: Annotated[dict[str, str], BeforeValidator(checked_claims)] = {}
-    """[Claims](stress.md#claims) that `decmesh test` verifies, as a limit per kind of fault, e.g.
+    """[Claims](../test.md#claims-1) that `decmesh test` verifies, as a limit per kind of fault, e.g.
     `cut = "100ms"`. `false` drops an inherited claim, or the whole table. They are not part of the
     scenario digest."""
     run: RunTable = RunTable()

@@ -1,0 +1,149 @@
+"""Run the commands of the README and the manual, and compare their output.
+
+A document's `bash` blocks run in order in one shell. A `text` block is the expected output of the
+preceding one: … matches any text within a line, or any lines if it stands alone.
+
+Differences from a reader's session:
+
+- `git clone` copies this checkout, including uncommitted changes.
+- `.venv` points to the current interpreter. CI covers the installation.
+- `make paper` simulates half a second.
+- `pip install` does nothing.
+- The consensus measurement in processes, whose output is not compared, runs 5 epochs.
+- The README's ten seconds of `hotplug` run in-process, which gives the same results.
+  `tests/system/test_screen.py` runs the start of that command in processes.
+- Robots use a private port range.
+"""
+
+import os
+import re
+import shlex
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+from decmesh.launch import rigs
+from protocol.wire.wiring import Rig
+from tests.docs.documents import (
+    ROOT,
+    Block,
+    matches,
+    session,
+)
+
+LIMIT_S = 300.0
+MARK = "@@ end of block"
+COPIED = ("Makefile", "pyproject.toml", "requirements.lock", "protocol", "module_agent",
+          "plant_server", "deploy")  # fmt: skip
+TABLES = Path("deploy", "decmesh", "scenario", "schema", "tables.py")
+DEFAULT = " = 17_700"
+"""The text that sets the default base port in `TABLES`."""
+PORTS = 4 * rigs.PORT_STRIDE
+"""Enough ports for four robots at a time."""
+PRELUDE = """\
+set -euo pipefail
+unset XDG_RUNTIME_DIR
+export PYTEST_DISABLE_PLUGIN_AUTOLOAD=1  # The reader has installed none.
+export TMPDIR="$PWD"  # Robots that run on this machine meanwhile are not found.
+pip() { test "$1" = install; }
+git() {
+  test "$1 $2 $3" = "clone … decmesh"
+  mkdir -p decmesh/.venv/bin
+  for part in {copied}; do cp -rp "{root}/$part" decmesh; done
+  sed -i "s/{default}/ = {base_port}/" decmesh/{tables}
+  export PYTHONPATH="$PWD/decmesh:$PWD/decmesh/deploy"
+  printf '#!/bin/sh\\nexec "{python}" "$@"\\n' > decmesh/.venv/bin/python
+  printf '#!/bin/sh\\nexec "{python}" -m decmesh "$@" $SHORTER\\n' > decmesh/.venv/bin/decmesh
+  echo 'export PATH="'"$PWD"'/decmesh/.venv/bin:$PATH"' > decmesh/.venv/bin/activate
+  chmod +x decmesh/.venv/bin/*
+  touch decmesh/.venv/run
+}
+"""
+INSTALLATION = Block(
+    "bash", "git clone … decmesh\nSHORTER=\nexport SHORTER\n. decmesh/.venv/bin/activate\n", None
+)
+
+
+def script(steps: list[Block], base_port: int, *, shorter: str) -> str:
+    """Join a document's blocks into one shell script that prints `MARK` after each."""
+    assert (ROOT / TABLES).read_text(encoding="utf-8").count(DEFAULT) == 1
+    prelude, values = (
+        PRELUDE,
+        {
+            "root": ROOT,
+            "python": sys.executable,
+            "copied": " ".join(COPIED),
+            "default": DEFAULT,
+            "base_port": base_port,
+            "tables": TABLES,
+        },
+    )
+    for name, value in values.items():
+        prelude = prelude.replace(f"{{{name}}}", str(value))
+    lines = [prelude]
+    for block in steps:
+        if block.file is not None:
+            lines.append(f"cat > {block.file} <<'END OF FILE'\n{block.text}END OF FILE")
+        elif block.kind == "bash":
+            text = re.sub(r"(--processes .*--epochs) 100", r"\1 5", block.text)
+            text = text.replace("decmesh run hotplug", "decmesh run hotplug --twin")
+            text = text.replace("make paper", f"SHORTER='{shorter}' make paper")
+            lines.append(f"{text}echo '{MARK}'")
+    return "\n".join(lines)
+
+
+def run_blocks(steps: list[Block], folder: Path, *, shorter: str = "") -> list[str]:
+    """Run the blocks and return the standard output of each bash block."""
+    rig = Rig("document", "127.0.0.1", 17_700, boards=PORTS - 1)
+    with rigs.claim_ports(rig, folder, name="document") as base_port:
+        return _run_script(script(steps, base_port, shorter=shorter), folder)
+
+
+def _run_script(text: str, folder: Path) -> list[str]:
+    path = folder / "blocks.sh"
+    path.write_text(text, encoding="utf-8")
+    shell = subprocess.Popen(
+        ["bash", path.name],
+        cwd=folder,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
+    )
+    try:
+        out, err = shell.communicate(timeout=LIMIT_S)
+    finally:
+        if shell.poll() is None:
+            os.killpg(shell.pid, signal.SIGKILL)
+    assert shell.returncode == 0, f"after:\n{out[-2000:]}\n{err[-2000:]}"
+    return [part.strip("\n") for part in out.split(f"{MARK}\n")[:-1]]
+
+
+def expected(steps: list[Block]) -> Iterator[tuple[int, str]]:
+    """Yield the index and expected output of each bash block that has a text block."""
+    number = -1
+    for block in steps:
+        if block.kind == "bash":
+            number += 1
+        elif block.kind == "text":
+            yield number, block.text.rstrip("\n")
+
+
+def check(steps: list[Block], out: list[str]) -> None:
+    for number, text in expected(steps):
+        assert matches(text, out[number]), f"{out[number]!r} is not {text!r}"
+
+
+def check_session(block: Block, folder: Path) -> None:
+    command, output = session(block)
+    child = subprocess.run(
+        [sys.executable, "-m", *shlex.split(command.text)],
+        cwd=folder,
+        capture_output=True,
+        text=True,
+        check=True,
+    )
+    assert matches(output.text, child.stdout), child.stdout

@@ -1,0 +1,29 @@
+"""The commands of the README print the documented output."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.docs.documents import (
+    ROOT,
+    Block,
+    blocks,
+)
+from tests.docs.shell import check, run_blocks
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.processes
+def test_readme_commands_print_the_documented_output(tmp_path: Path) -> None:
+    steps = [block for block in blocks(ROOT / "README.md") if block.kind]
+    steps.append(Block("bash", "make paper\n", None))
+    out = run_blocks(steps, tmp_path, shorter="--set run.duration_s=0.5")
+    check(steps, out)
+    assert "decmesh paper" in out[0]
+    assert next(tmp_path.glob("decmesh/runs/tour-*/report.html")).is_file()
+    assert "Original" in out[-1]
+    assert "complete after 500 ticks" in out[-1]
+    assert next(tmp_path.glob("decmesh/runs/paper-*/comparison.png")).stat().st_size > 10_000
+    assert next(tmp_path.glob("decmesh/runs/hotplug-*/run.mcap")).is_file()
+    assert "Consensus latency" in out[-3]
