@@ -23,7 +23,7 @@ myst_heading_anchors = 6
 highlight_language = "none"
 # Smart quotes would turn the `--` of an option into a dash.
 smartquotes = False
-# A block that Pygments cannot parse, such as a Mermaid diagram, is shown as plain text.
+# A block that Pygments cannot parse, such as one with an ellipsis, is shown as plain text.
 suppress_warnings = ["misc.highlighting_failure"]
 
 default_role = "code"

@@ -24,11 +24,11 @@ README = Path(frames.__file__).parents[1].joinpath("README.md").read_text(encodi
 LEGAL = {(before, row.after) for row in TRANSITIONS for before in row.before}
 
 
-@pytest.mark.parametrize("render", [states_drawn.table, states_drawn.diagram])
-def test_readme_shows_the_current_transitions(render: object) -> None:
+def test_readme_shows_the_current_transitions() -> None:
     """To update the README, paste the output of `python -m tests.protocol.states_drawn`."""
-    assert callable(render)
-    assert render() in README
+    assert states_drawn.table() in README
+    assert f"]({states_drawn.PICTURE.name})" in README
+    assert states_drawn.diagram_mark() in states_drawn.PICTURE.read_text(encoding="utf-8")
 
 
 def test_readme_lists_every_fault_code() -> None:
