@@ -104,9 +104,9 @@ digest: .venv/dev
 	$(BIN)/python -m protocol.checked_sources
 
 # An incremental build would not check the links of unchanged pages.
-site: .venv/dev
+site: .venv/site
 	rm -rf build/site build/doctrees
-	$(BIN)/python -m sphinx --quiet --fail-on-warning -c deploy/site -d build/doctrees . build/site
+	PYTHONPATH=.:deploy $(BIN)/python -m sphinx --quiet --fail-on-warning -c deploy/site -d build/doctrees . build/site
 	@echo "open build/site/index.html"
 
 .venv/bin/python:
@@ -134,6 +134,11 @@ extensions:
 
 .venv/dev: .venv/run requirements-dev.lock
 	$(INSTALL) --require-hashes -r requirements-dev.lock
+	touch $@ .venv/site
+
+# The site needs neither the C extensions nor the other development packages.
+.venv/site: .venv/bin/python requirements-site.lock
+	$(INSTALL) --require-hashes -r requirements-site.lock
 	touch $@
 
 # Installation may fail: the benchmarks skip missing systems.
@@ -145,6 +150,7 @@ LOCK := uv pip compile pyproject.toml --universal --generate-hashes --no-emit-in
 lock:
 	$(LOCK) --extra build --output-file requirements.lock
 	$(LOCK) --extra dev --output-file requirements-dev.lock
+	$(LOCK) --extra site --constraint requirements-dev.lock --output-file requirements-site.lock
 	$(LOCK) --extra bench --constraint requirements-dev.lock --output-file requirements-bench.lock
 
 clean:
