@@ -7,6 +7,7 @@ from typing import NamedTuple
 ROOT = Path(__file__).parents[2]
 CHAPTERS = ROOT / "deploy" / "docs"
 DOCUMENTS = [ROOT / "README.md", *sorted(CHAPTERS.rglob("*.md"))]
+GUIDE_PAGES = [page for page in sorted(CHAPTERS.glob("*.md")) if page.name != "README.md"]
 
 FENCE = re.compile(r"^```(?P<kind>\w*)\n(?P<text>.*?)^```$", re.MULTILINE | re.DOTALL)
 FILE_NAME = re.compile(r"Save this as\s+`([\w.]+)`:\n\n$")

@@ -17,6 +17,7 @@ from tests.docs.documents import CHAPTERS, DOCUMENTS, FENCE, ROOT, section, text
 OTHER_DOCUMENTS = [
     ROOT / "CONTRIBUTING.md",
     ROOT / "CHANGELOG.md",
+    ROOT / "deploy/README.md",
     ROOT / "tests/bench/README.md",
     ROOT / "deploy/examples/README.md",
 ]
@@ -42,7 +43,7 @@ def commands_in(text: str) -> list[str]:
 
 def test_the_glossary_is_sorted() -> None:
     for page, title in (
-        ("how-it-works.md", "Glossary"),
+        ("reference/glossary.md", "Glossary"),
         ("reference/compatibility.md", "Stored names"),
     ):
         table = section(CHAPTERS / page, title)

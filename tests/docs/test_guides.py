@@ -1,15 +1,14 @@
-"""A guide quotes no test or benchmark command, because its reader may have no checkout."""
+"""The guides stay short, and quote no development command: their reader may have no checkout."""
 
 import re
 
 import pytest
 
-from tests.docs.documents import CHAPTERS, text_of
+from tests.docs.documents import CHAPTERS, GUIDE_PAGES, text_of
 
-GUIDES = re.findall(
-    r"\]\(([^)]+\.md)\) \|", text_of(CHAPTERS / "README.md").partition("**Reference**")[0]
-)
-"""The pages that the index lists under Start and Guides."""
+GUIDES = [page.name for page in GUIDE_PAGES]
+WORDS_MAX = 14_000
+"""About an hour of reading, counted as by `wc -w`."""
 DEVELOPMENT_COMMAND = re.compile(
     r"-m\s+tests\.[\w.]+"
     r"|\b(?:python3?|pytest)\s+(?:-\S+\s+)*tests/[\w./]*"
@@ -17,9 +16,16 @@ DEVELOPMENT_COMMAND = re.compile(
 )
 
 
-def test_the_index_separates_guides_from_results() -> None:
-    assert {"start.md", "your-robot.md", "reference/firmware.md"} <= set(GUIDES)
-    assert not {"results/performance.md", "results/tolerance.md"} & set(GUIDES)
+def test_the_index_lists_the_guides_first_and_begins_with_the_three_uses() -> None:
+    table = text_of(CHAPTERS / "README.md").partition("**Look-up**")[0]
+    listed = re.findall(r"\]\(([^)]+\.md)\) \|", table)
+    assert listed[:3] == ["start.md", "faults.md", "rounds.md"]
+    assert sorted(listed) == GUIDES
+
+
+def test_the_guides_can_be_read_in_an_hour() -> None:
+    words = sum(len(text_of(page).split()) for page in GUIDE_PAGES)
+    assert words <= WORDS_MAX, "move details to the reference, and link to them"
 
 
 @pytest.mark.parametrize("guide", GUIDES)

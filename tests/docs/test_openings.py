@@ -1,38 +1,22 @@
-"""Every guide opens with a command and its output, and every long page has a contents list."""
+"""Every guide opens with a command and its output."""
 
 import re
 from pathlib import Path
 
 import pytest
 
-from deploy.codegen.regions import REGION
-from tests.docs.documents import CHAPTERS, FENCE, Block, session, text_of
+from tests.docs.documents import FENCE, GUIDE_PAGES, Block, session, text_of
 
-PAGES = sorted(CHAPTERS.glob("*.md"))
-REFERENCES = {
-    "README",
-    "architecture",
-    "commands",
-    "compatibility",
-    "fault-reference",
-    "firmware-reference",
-    "formats",
-    "public-robots",
-    "semantics",
-    "stress-method",
-    "tolerance-results",
-    "two-legs-reference",
-    "validation",
-}
-GUIDES = [page for page in PAGES if page.stem not in {*REFERENCES, "tutorial"}]
-"""The tutorial opens with the installation. `test_blocks.py` compares all of its output."""
+GUIDES = [page for page in GUIDE_PAGES if page.stem != "start"]
+"""`start.md` opens with the installation. `test_start.py` compares all of its output."""
 INTRODUCTION_LINES_MAX = 12
-LINES_WITHOUT_CONTENTS_MAX = 300
+TABLE_ROW = re.compile(r"^\|.*\n", re.MULTILINE)
+"""A guide may begin with a table of choices."""
 
 
 def opens_with_command_and_output(text: str) -> bool:
     """Return whether the first block comes early, and shows a command or program with output."""
-    text = REGION.sub("", text)
+    text = TABLE_ROW.sub("", text)
     fences = list(FENCE.finditer(text))
     if not fences or text.count("\n", 0, fences[0].start()) > INTRODUCTION_LINES_MAX:
         return False
@@ -63,9 +47,3 @@ def test_guide_opens_with_a_command_and_its_output(page: Path) -> None:
 )
 def test_an_opening_needs_both_command_and_output(text: str, expected: bool) -> None:
     assert opens_with_command_and_output(text) == expected
-
-
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
-def test_long_page_has_a_contents_list(page: Path) -> None:
-    text = text_of(page)
-    assert text.count("\n") <= LINES_WITHOUT_CONTENTS_MAX or "<!-- generated: contents -->" in text

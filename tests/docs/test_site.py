@@ -21,8 +21,13 @@ BROKEN = {
 FILES = {
     "README.md": "# Home\n[file](code/board.c) [folder](code) [a](deploy/docs/guide.md#guide)\n",
     "code/board.c": "// <script>board\n",
-    "deploy/docs/README.md": "# Manual\n| | Page |\n|-|-|\n| **Start** | [First](guide.md) |\n",
+    "deploy/docs/README.md": (
+        "# Manual\n| | Page |\n|-|-|\n| **Start** | [First](guide.md) |\n"
+        "| | [Rules](reference/README.md) |\n"
+    ),
     "deploy/docs/guide.md": "\n\n".join(["# Guide", *BROKEN.values()]),
+    "deploy/docs/reference/README.md": "# Rules\n| Page |\n|-|\n| [Second](rule.md) |\n",
+    "deploy/docs/reference/rule.md": "# Rule\n",
     "deploy/docs/unlisted.md": "# Unlisted\n",
     "deploy/site/python-reference.rst": "Python\n======\n\n.. automodule:: decmesh\n",
 }
@@ -51,6 +56,10 @@ def test_each_broken_link_and_unlisted_page_is_reported(build) -> None:
 def test_the_sidebar_follows_the_table_of_pages(build) -> None:
     site, _ = build
     assert 'href="deploy/docs/guide.html">First<' in text_of(site / "README.html")
+    assert (
+        'toctree-l2"><a class="reference internal" href="deploy/docs/reference/rule.html"'
+        in text_of(site / "README.html")
+    )
 
 
 def test_linked_source_files_are_part_of_the_site(build) -> None:
