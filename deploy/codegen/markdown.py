@@ -4,13 +4,35 @@ import ast
 import inspect
 import sys
 import textwrap
+from collections import Counter
 from collections.abc import Iterable, Sequence
+from typing import TypeVar
+
+Row = TypeVar("Row", bound=tuple[str, ...])
 
 
 def table(header: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
     """Return a Markdown table. In cells, bars are escaped and line breaks become spaces."""
     lines = [header, ["---"] * len(header), *rows]
     return "\n".join(f"| {' | '.join(map(_cell, line))} |" for line in lines)
+
+
+def shared_rows(tables: Iterable[Iterable[Row]]) -> list[Row]:
+    """Return the rows that several tables have.
+
+    The first field of a row is its name. A name must identify one shared row, so only the most
+    frequent row of each name is returned.
+    """
+    rows: dict[str, Row] = {}
+    for row, count in Counter(row for rows in tables for row in rows).most_common():
+        if count > 1:
+            rows.setdefault(row[0], row)
+    return list(rows.values())
+
+
+def code_list(names: Iterable[str]) -> str:
+    """Return names as inline code, separated by commas."""
+    return ", ".join(f"`{name}`" for name in names)
 
 
 def attribute_docs(kind: type) -> dict[str, str]:

@@ -11,10 +11,9 @@ date. The region `contents` needs no function: it lists the headings of its own 
 
 import re
 from collections.abc import Callable, Mapping
-from functools import partial
 from pathlib import Path
 
-from deploy.codegen.commands import commands, options
+from deploy.codegen.commands import commands
 from deploy.codegen.contents import contents
 from deploy.codegen.gate_tables import gate_table, reason_categories
 from deploy.codegen.run_tables import channels, exit_codes, run_ends, scenarios
@@ -33,11 +32,6 @@ TABLES: dict[str, Callable[[], str]] = {
     "gates": gate_table,
     "reason-categories": reason_categories,
     "run-ends": run_ends,
-    "options-live": partial(options, "On a running robot"),
-    "options-measure": partial(options, "Measure"),
-    "options-recordings": partial(options, "Recordings"),
-    "options-run": partial(options, "Run"),
-    "options-scenarios": partial(options, "Scenarios"),
     "scenario-keys": scenario_keys,
     "scenarios": scenarios,
     "study-measures": study_measures,

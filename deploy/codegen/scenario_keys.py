@@ -1,8 +1,8 @@
 """Reference tables of scenario keys, generated from the pydantic models."""
 
 import json
-from collections.abc import Iterator
-from typing import Any, get_args, get_origin
+from collections.abc import Iterable, Iterator
+from typing import Any, NamedTuple, get_args, get_origin
 
 from pydantic import BaseModel
 
@@ -12,7 +12,8 @@ from decmesh.scenario.schema.event_tables import LINK_PATTERN
 from decmesh.scenario.schema.serial_table import PORT_PATTERN
 from decmesh.scenario.schema.tables import NAME_PATTERN, ScenarioTable
 from decmesh.scenario.user_code.programs import PLACEHOLDERS
-from deploy.codegen.markdown import attribute_docs, table
+from deploy.codegen.contents import headings
+from deploy.codegen.markdown import attribute_docs, code_list, shared_rows, table
 
 Schema = dict[str, Any]
 
@@ -25,6 +26,7 @@ UNITS = {
     "n_per_sqrt_hz": "N/√Hz",
     "m_per_sqrt_hz": "m/√Hz",
     "m_s2": "m/s²",
+    "deg_s2": "°/s²",
     "m_s": "m/s",
     "nm_rad": "N m/rad",
     "deg_nm": "°/(N m)",
@@ -64,11 +66,51 @@ DISCRIMINATORS = ("do", "kind")
 """Keys that select the kind of an event or stimulus."""
 SAME_KEYS = {"right": "left"}
 """Subtables that have the keys of another one, and therefore no section of their own."""
+EVENT, LINK = "[[event]]", "[[link]]"
+
+
+class _Key(NamedTuple):
+    """A row of a table. Tables share a key if all fields are equal."""
+
+    name: str
+    values: str
+    """Type, range and unit."""
+    default: str
+    meaning: str
+
+
+class _Section(NamedTuple):
+    """A TOML table, or one kind of an event or stimulus."""
+
+    path: str
+    """The table's header in a file, e.g. `[board.servo]`; "" for the top level."""
+    title: str
+    description: str
+    keys: tuple[_Key, ...]
+
+    @property
+    def link(self) -> str:
+        """A Markdown link to this section."""
+        (heading,) = headings(f"# {self.title}")
+        return f"[{self.title}](#{heading.anchor})"
 
 
 def scenario_keys() -> str:
-    """Return a heading, a description and a table of keys for each TOML table."""
-    return "\n\n".join(dict.fromkeys(_sections("", ScenarioTable)))  # Events share some subtables.
+    """Return a section for each TOML table. A key that several tables share is described once."""
+    sections = list(dict.fromkeys(_sections("", ScenarioTable)))  # Events share some subtables.
+    events = [section for section in sections if section.path == EVENT]
+    others = [section for section in sections if section.path != EVENT]
+    (link,) = (section for section in others if section.path == LINK)
+    shared = shared_rows([key for key in event.keys if key not in link.keys] for event in events)
+    of_events = [section for section in others if section.path.startswith("[event.")]
+    blocks = [
+        *(_table_section(section, others) for section in others if section not in of_events),
+        f"## `{EVENT}`\n\nThe key `do` selects the kind of event. Several kinds share these keys:",
+        _key_table(shared),
+        *(_event_section(event, shared, link) for event in events),
+        *(_table_section(section, others) for section in of_events),
+    ]
+    return "\n\n".join(blocks)
 
 
 def command_placeholders() -> str:
@@ -81,35 +123,67 @@ def command_placeholders() -> str:
 
 def unit(key: str) -> str:
     """Return the unit given by a key's suffix, or "" if it has none."""
-    key = key.removesuffix("_max")
     return next((unit for end, unit in UNITS.items() if key.endswith(f"_{end}")), "")
 
 
-def _sections(heading: str, kind: type[BaseModel]) -> Iterator[str]:
-    """Yield the sections of a table and its subtables. The top level has the heading ""."""
+def _table_section(section: _Section, sections: list[_Section]) -> str:
+    """Format a table. If an earlier table has all of its keys, refer to that one."""
+    marks = "###" if "." in section.path else "##"
+    text = f"{marks} {section.title}\n\n{section.description}"
+    for earlier in sections[: sections.index(section)]:
+        if set(section.keys) <= set(earlier.keys):
+            return f"{text}\n\nAs in {earlier.link}: {code_list(key.name for key in section.keys)}."
+    return f"{text}\n\n{_key_table(section.keys)}"
+
+
+def _event_section(event: _Section, shared: list[_Key], link: _Section) -> str:
+    """Format a kind of event, and only name the keys that are described elsewhere."""
+    named = {
+        "[Shared keys](#event)": [key.name for key in event.keys if key in shared],
+        f"As in {link.link}": [key.name for key in event.keys if key in link.keys],
+    }
+    references = " ".join(
+        f"{label}: {code_list(names)}." for label, names in named.items() if names
+    )
+    own = [key for key in event.keys if key not in shared and key not in link.keys]
+    text = f"### {event.title}\n\n{event.description}\n\n{references}"
+    return f"{text}\n\n{_key_table(own)}" if own else text
+
+
+def _key_table(keys: Iterable[_Key]) -> str:
+    rows = [(f"`{key.name}`", key.values, key.default, key.meaning) for key in keys]
+    return table(("key", "type and unit", "default", "meaning"), rows)
+
+
+def _sections(path: str, kind: type[BaseModel]) -> Iterator[_Section]:
+    """Yield the sections of a table and its subtables, with the required keys first."""
     docs, properties = attribute_docs(kind), kind.model_json_schema()["properties"]
     subtables: list[tuple[str, type[BaseModel]]] = []
-    rows = []
+    keys = []
     for key, field in kind.model_fields.items():
         if key in SAME_KEYS:
-            rows.append((f"`{key}`", f"as `{SAME_KEYS[key]}`", "", "none", docs[key]))
+            keys.append(_Key(key, f"as `{SAME_KEYS[key]}`", "none", docs[key]))
         elif tables := list(_tables(field.annotation)):
-            name = f"{heading.strip('[]')}.{key}".lstrip(".")
-            subheading = f"[[{name}]]" if get_origin(field.annotation) is list else f"[{name}]"
-            subtables += [(subheading, model) for model in tables]
+            name = f"{path.strip('[]')}.{key}".lstrip(".")
+            subpath = f"[[{name}]]" if get_origin(field.annotation) is list else f"[{name}]"
+            subtables += [(subpath, model) for model in tables]
+            if path == EVENT:  # The heading of a subtable does not name the events that have it.
+                default = "required" if field.is_required() else "none"
+                keys.append(_Key(key, f"table `{subpath}`", default, docs[key]))
         elif key not in DISCRIMINATORS:
             schema = properties[key]
             default = "required" if field.is_required() else _default(schema["default"])
-            rows.append((f"`{key}`", _type(schema), unit(key), default, docs[key]))
+            keys.append(_Key(key, f"{_type(schema)} {unit(key)}".strip(), default, docs[key]))
     choices = (key for key in DISCRIMINATORS if key in properties)
     kinds = "".join(f", `{key} = {_choices(properties[key])}`" for key in choices)
-    description = " ".join((kind.__doc__ or "").split())
-    section = f"### {f'`{heading}`' if heading else 'Top level'}{kinds}\n\n{description}"
-    if rows:
-        section += "\n\n" + table(("key", "type", "unit", "default", "meaning"), rows)
-    yield section
-    for subheading, model in subtables:
-        yield from _sections(subheading, model)
+    yield _Section(
+        path,
+        title=f"`{path}`{kinds}" if path else "Top level",
+        description=" ".join((kind.__doc__ or "").split()),
+        keys=tuple(sorted(keys, key=lambda key: key.default != "required")),
+    )
+    for subpath, model in subtables:
+        yield from _sections(subpath, model)
 
 
 def _tables(kind: Any) -> Iterator[type[BaseModel]]:
@@ -141,17 +215,24 @@ def _type(schema: Schema) -> str:
 
 
 def _choices(schema: Schema) -> str:
-    return " or ".join(json.dumps(choice) for choice in schema.get("enum", [schema.get("const")]))
+    *others, last = (json.dumps(choice) for choice in schema.get("enum", [schema.get("const")]))
+    return f"{', '.join(others)} or {last}" if others else last
 
 
 def _bounds(schema: Schema) -> str:
     minimum, maximum = schema.get("minimum"), schema.get("maximum")
     if minimum is not None and maximum is not None:
-        return f"{minimum} … {maximum}"
+        return f"{_number(minimum)} … {_number(maximum)}"
     bounds = ((sign, schema.get(key)) for key, sign in BOUNDS.items())
     return ", ".join(
-        f"{sign} {limit}" for sign, limit in bounds if limit is not None and limit < BOUND_MAX
+        f"{sign} {_number(limit)}"
+        for sign, limit in bounds
+        if limit is not None and limit < BOUND_MAX
     )
+
+
+def _number(limit: float) -> str:
+    return str(limit).removesuffix(".0")
 
 
 def _default(value: object) -> str:

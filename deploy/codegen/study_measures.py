@@ -2,10 +2,9 @@
 
 from decmesh.metrics.measures import MEASURES
 from deploy.codegen.markdown import table
-from deploy.codegen.scenario_keys import unit
 
 
 def study_measures() -> str:
-    """Return the table with one row per measure."""
-    rows = [(f"`{name}`", unit(name), measure.meaning) for name, measure in MEASURES.items()]
-    return table(("measure", "unit", "meaning"), rows)
+    """Return a heading and the table with one row per measure."""
+    rows = [(f"`{name}`", measure.meaning) for name, measure in MEASURES.items()]
+    return "## Measures\n\n" + table(("measure", "meaning"), rows)

@@ -17,7 +17,6 @@ from decmesh.metrics.posture.sole_needed import SoleNeeded
 from decmesh.metrics.summary import SummaryKeys
 from decmesh.recording.mcu_load import McuLoad
 from deploy.codegen.markdown import attribute_docs, table
-from deploy.codegen.scenario_keys import unit
 
 PARTS: dict[str, type] = {
     "": SummaryKeys,
@@ -63,6 +62,6 @@ def _section(path: str, kind: type) -> str:
     for other in MERGED.get(kind, ()):
         docs = docs | attribute_docs(other)
     # Python's None is written as JSON null.
-    rows = [(f"`{key}`", unit(key), docs[key].replace("None", "null")) for key in docs]
-    heading = f"### `{path}`\n\n" if path else ""
-    return heading + table(("key", "unit", "meaning"), rows)
+    rows = [(f"`{key}`", docs[key].replace("None", "null")) for key in docs]
+    heading = f"### `{path}`\n\n" if path else "## summary.json\n\n"
+    return heading + table(("key", "meaning"), rows)

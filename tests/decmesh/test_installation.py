@@ -105,6 +105,15 @@ def test_the_installed_command_runs_and_reports(installed: Path, tmp_path: Path)
     assert Path(location).is_relative_to(installed.parent)
 
 
+def test_the_help_names_the_installed_manual(installed: Path, tmp_path: Path) -> None:
+    last_line = output(installed / "decmesh", "--help", folder=tmp_path).splitlines()[-1]
+    index = Path(last_line.removeprefix("Manual: "))
+    (site_packages,) = installed.parent.glob("lib/python*/site-packages")
+    assert index == site_packages / "deploy" / "docs" / "README.md"
+    for page in CHAPTERS.rglob("*.md"):
+        assert (index.parent / page.relative_to(CHAPTERS)).is_file()
+
+
 @pytest.mark.skipif(shutil.which(COMPILER[0]) is None, reason="there is no C compiler")
 def test_all_extensions_are_installed(installed: Path, tmp_path: Path) -> None:
     names = ", ".join(extension["name"] for extension in EXTENSIONS)

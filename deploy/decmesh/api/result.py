@@ -328,7 +328,7 @@ class Result:
 
     @property
     def summary(self) -> Summary:
-        """The contents of `summary.json`; the manual's page on recordings lists the keys."""
+        """The contents of `summary.json`; reference/result-keys.md in the manual lists its keys."""
         return self._judged.summary
 
     def save(self, folder: str | PathLike[str]) -> Path:

@@ -1,19 +1,15 @@
 """The Typer application: its own options and help, error handling and exit codes."""
 
 import sys
-from copy import copy
+from pathlib import Path
 from typing import Annotated, Any, NoReturn
 
 import typer
 from typer.core import TyperGroup
 
-from decmesh.cli.command_table import (
-    HELP_OPTIONS,
-    LazyCommands,
-    command_groups,
-    hide_flag_types,
-    listed_commands,
-)
+from decmesh.cli.command_summaries import SUMMARIES
+from decmesh.cli.command_table import GROUPS, HELP_OPTIONS, LazyCommands
+from decmesh.cli.help_layout import meaning, print_help, synopsis
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import StoppedError, ignore_signals, stop_on_signals
@@ -30,16 +26,13 @@ the same scenario and seed give bit-identical motion.
 OVERVIEW = """\
 Usage: decmesh COMMAND [OPTIONS]
 Emulate a robot with one controller board per joint.
-Run the boards as separate processes:
   decmesh run paper                      start the plant and all boards
   decmesh plant paper                    or start the plant yourself,
   decmesh board ankle                    and likewise knee and hip
-Test link loss and hot-plug:
   decmesh run paper --loss 20%           lose frames on every link
   decmesh unplug hip; decmesh plug hip   replace a board of a running robot
-  decmesh test robot.toml                pass or fail, by the file's claims
-Measure consensus:
   decmesh measure consensus              rounds and latency of elections
+  decmesh test robot.toml                pass or fail, by the file's claims
 """
 FOOTER = """
 decmesh help COMMAND shows options and an example; help --all describes all.
@@ -52,6 +45,17 @@ SIMULATING_COMMANDS = (
     *("recover", "replay", "stress", "study", "test", "tune"),
 )
 """The commands that an edit of the simulation affects. A board prints its own note."""
+
+
+def manual_index() -> Path | None:
+    """Return the first page of the manual, or None if it was not installed.
+
+    The package `decmesh` is beside `deploy` in an installation, and inside it in a checkout.
+    Importing `deploy` instead could find a user's folder of that name.
+    """
+    parent = Path(__file__).parents[2]
+    pages = (folder / "docs" / "README.md" for folder in (parent / "deploy", parent))
+    return next((page for page in pages if page.is_file()), None)
 
 
 def _print_overview(ctx: Any, _option: Any, requested: bool) -> None:
@@ -77,15 +81,22 @@ class RootCommand(TyperGroup):
             option.callback = _print_overview
         return option
 
-    def format_help(self, ctx: Any, formatter: Any) -> None:
+    def format_help(self, ctx: Any, formatter: Any) -> None:  # noqa: ARG002 - Typer's call
         """Print the help without importing any command."""
-        if not ctx.meta.get("all_commands"):
-            print(OVERVIEW, *command_groups(), FOOTER, sep="\n")
-            return
-        hide_flag_types(self)
-        listing = copy(self)
-        listing.commands = listed_commands()
-        TyperGroup.format_help(listing, ctx, formatter)
+        if ctx.meta.get("all_commands"):
+            sections = {
+                group: [(name, SUMMARIES[name]) for name in names.split()]
+                for group, names in GROUPS.items()
+            }
+            options = [(synopsis(option), meaning(option)) for option in self.get_params(ctx)]
+            print_help("decmesh COMMAND [OPTIONS]", GUIDE, {**sections, "Options": options})
+            print("\ndecmesh help COMMAND shows options and an example.")
+        else:
+            width = max(map(len, GROUPS))
+            groups = (f"{group:{width}}  {names}" for group, names in GROUPS.items())
+            print(OVERVIEW, *groups, FOOTER, sep="\n")
+        if index := manual_index():
+            print(f"Manual: {one_line(str(index))}")
 
 
 app = typer.Typer(
@@ -94,9 +105,7 @@ app = typer.Typer(
     no_args_is_help=True,
     context_settings={"help_option_names": HELP_OPTIONS},
     pretty_exceptions_enable=False,
-    rich_markup_mode="rich",
     help=GUIDE,
-    epilog="For the options of a command and an example: decmesh run --help",
 )
 
 

@@ -26,7 +26,7 @@ RoleOption = Annotated[
     str, typer.Option("--role", help="Conformance level: smallest, standing or whole (full).")
 ]
 JunitOption = Annotated[
-    Path | None, typer.Option("--junit", help="Also write JUnit XML to this file.")
+    Path | None, typer.Option("--junit", metavar="FILE", help="Also write JUnit XML to this file.")
 ]
 
 

@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from decmesh.cli.help_layout import Group
 from decmesh.cli.measure_consensus import consensus
 from decmesh.cli.measure_posture import posture
 from decmesh.cli.options.strict import AllowOption, StrictOption
@@ -21,6 +22,7 @@ from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log, print_re
 from decmesh.cli.unused_keys import note_unused_keys
 
 app = typer.Typer(
+    cls=Group,
     no_args_is_help=True,
     help="Measure consensus rounds and latency, the effect of the election period, or posture.",
 )

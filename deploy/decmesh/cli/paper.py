@@ -52,7 +52,8 @@ def paper(
     """Run the paper's experiment and compare the results with its Table II.
 
     Runs the original controller (all joints move at once) and the distributed
-    controller (the boards elect one joint to move), and writes the figures.
+    controller (the boards elect one joint to move), and writes three figures
+    as PNG, PDF and SVG.
 
     Example: decmesh paper
     """

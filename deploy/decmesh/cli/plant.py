@@ -35,7 +35,14 @@ from decmesh.cli.options.run_shortcuts import (
 )
 from decmesh.cli.options.strict import AllowOption, GateOptions, StrictOption
 from decmesh.cli.recorded_run import RunOutcome, run_and_record
-from decmesh.cli.run import HotPlugOption, ReportOption, zenoh_options
+from decmesh.cli.run import (
+    PACE_HELP,
+    TIMEOUT_HELP,
+    HotPlugOption,
+    ReportOption,
+    ZenohConfigOption,
+    zenoh_options,
+)
 from decmesh.cli.run_printing import VerboseOption, run_and_print
 from decmesh.cli.run_verdict import exit_code, with_junit
 from decmesh.cli.scenarios import complete_name
@@ -50,6 +57,7 @@ from protocol.process import durations, priority
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import stop_at_end_of_input
 from protocol.robot.scenario import Scenario
+from protocol.wire.control_requests import PACE_MAX, PACE_MIN
 
 
 def _time_option(meaning: str) -> object:
@@ -73,17 +81,12 @@ PaceOption = Annotated[
     typer.Option(
         metavar="FACTOR",
         callback=checked_by(durations.pace),
-        help="Speed limit in simulated seconds per wall-clock second, e.g. 1.",
+        help=f"{PACE_HELP} Range: {PACE_MIN:g} to {PACE_MAX:g}.",
     ),
 ]
-TimeoutOption = Annotated[
-    Text, _time_option("Evict a board that is silent for this long, e.g. 200ms. Default: never.")
-]
+TimeoutOption = Annotated[Text, _time_option(TIMEOUT_HELP)]
 PlugWithinOption = Annotated[Text, _time_option("Timeout of a plug or unplug. Default: 60s.")]
 HoldOption = Annotated[bool, typer.Option("--hold", help="Pause at tick 0 until `decmesh resume`.")]
-ZenohConfigOption = Annotated[
-    Path | None, typer.Option(metavar="FILE", help="JSON5 file with extra Zenoh settings.")
-]
 ProgressOption = Annotated[
     bool,
     typer.Option("--progress", help="For a launcher: print tick and wall time, and no results."),

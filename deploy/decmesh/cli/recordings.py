@@ -193,7 +193,8 @@ def export(
 ) -> None:
     """Export ticks, epochs and events as tables, or the CAN traffic.
 
-    Column names end in their unit; "Formats" in the manual describes them.
+    Column names end in their unit; reference/files.md in the manual describes
+    them.
     --to candump writes a log for CAN tools. For compact frames it adds
     bus.dbc for cantools, and standard.dbc for other tools.
 

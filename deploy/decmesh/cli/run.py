@@ -9,6 +9,7 @@ from typing import Annotated
 import typer
 
 from decmesh.cli.options.gdb_option import GdbOption, gdb_target
+from decmesh.cli.options.program_options import PriorityOption
 from decmesh.cli.options.rate_option import RateOption, load_at_rate
 from decmesh.cli.options.requirements import JunitOption, RequireOption, required
 from decmesh.cli.options.run_shortcuts import (
@@ -46,6 +47,8 @@ from protocol.process.durations import duration_s
 from protocol.robot.scenario import Scenario
 from protocol.wire.control_requests import PACE_MAX, PACE_MIN
 
+TIMEOUT_HELP = "Evict a board that does not respond within this time, e.g. 200ms. Default: never."
+PACE_HELP = "Speed limit in simulated seconds per wall-clock second, e.g. 1 or 0.25."
 ZenohConfigOption = Annotated[
     Path | None,
     typer.Option(
@@ -74,22 +77,12 @@ TimeoutOption = Annotated[
     typer.Option(
         metavar="TIME",
         callback=_checked_time,
-        help=(
-            "Evict a board that does not respond within this timeout, e.g. 200ms. Default: wait "
-            "indefinitely."
-        ),
+        help=TIMEOUT_HELP,
     ),
 ]
 RealtimeOption = Annotated[
     bool,
     typer.Option("--realtime", help="Run on the wall clock without lockstep; not deterministic."),
-]
-PriorityOption = Annotated[
-    bool,
-    typer.Option(
-        priority.FLAG,
-        help="In realtime, run plant and boards before all normal processes (SCHED_FIFO).",
-    ),
 ]
 PaceOption = Annotated[
     float | None,
@@ -97,7 +90,7 @@ PaceOption = Annotated[
         min=PACE_MIN,
         max=PACE_MAX,
         metavar="FACTOR",
-        help="Speed limit in simulated seconds per wall-clock second, e.g. 1 or 0.25.",
+        help=PACE_HELP,
     ),
 ]
 ByHandOption = Annotated[

@@ -38,8 +38,6 @@ if TYPE_CHECKING:
     from decmesh.tolerance.searches.results import StressResult
     from decmesh.tolerance.stress_test import StressTest
 
-COMBINATIONS = "Combinations, in place of the table and the loss curve"
-
 
 def _limit_imports(context: typer.Context, time_s: float | None) -> float | None:
     """Apply `--time` to the loading of scenarios too, which imports their custom code."""
@@ -121,7 +119,6 @@ FaultsOption = Annotated[
     typer.Option(
         metavar="N",
         help="Combine this many faults in each plan. Default with --push or --random: 1.",
-        rich_help_panel=COMBINATIONS,
     ),
 ]
 PushOption = Annotated[
@@ -130,7 +127,6 @@ PushOption = Annotated[
         metavar="FORCE",
         parser=_force_n,
         help="Add a push of up to this force to each plan, e.g. 30N.",
-        rich_help_panel=COMBINATIONS,
     ),
 ]
 RandomOption = Annotated[
@@ -138,7 +134,6 @@ RandomOption = Annotated[
     typer.Option(
         metavar="N",
         help="Sample this many random plans, and estimate the share that fails.",
-        rich_help_panel=COMBINATIONS,
     ),
 ]
 StrictOption = Annotated[

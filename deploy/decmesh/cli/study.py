@@ -4,10 +4,10 @@ from pathlib import Path
 from typing import Annotated, Any
 
 import typer
-from typer.core import TyperGroup
 
 from decmesh.cli import study_scenario
 from decmesh.cli.control.faults import quantity
+from decmesh.cli.help_layout import Group
 from decmesh.cli.options.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
@@ -44,7 +44,7 @@ LossesOption = Annotated[
 ]
 
 
-class StudyCommands(TyperGroup):
+class StudyCommands(Group):
     """A command group that treats an unknown subcommand as the scenario of a sweep."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:

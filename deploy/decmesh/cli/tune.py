@@ -21,7 +21,9 @@ if TYPE_CHECKING:
 
 
 def tune(
-    scenario: Annotated[str, typer.Argument(help="Built-in scenario name, or a TOML file.")],
+    scenario: Annotated[
+        str, typer.Argument(help="Scenario name (see `decmesh scenarios`) or TOML file.")
+    ],
     gains: Annotated[
         str, typer.Option(help="Comma-separated gains to tune: damping, gain, gravity.")
     ] = "damping,gain,gravity",

@@ -65,7 +65,9 @@ class SummaryKeys(TypedDict):
     """The [language](architecture.md#when-c-is-used) of each joint's latest board: `C` or `Python`.
     External programs, and recordings of release 0.5.0 or earlier, have no entry."""
     state_sha256: str
-    """Hash of the trajectory: angles, rates and applied torques per tick, then the final state."""
+    """Hash of the trajectory: angles, rates and applied torques per tick, then the final state.
+    Equal hashes mean bit-identical motion; see [arithmetic](execution.md#arithmetic) for other
+    machines."""
     logical_sha256: str | None
     """Hash of the recording without wall times and host details; the same in either `mode`."""
     indices: dict[str, dict[str, Any]]
@@ -77,8 +79,9 @@ class SummaryKeys(TypedDict):
     consensus: dict[str, Any] | None
     """Election statistics and latency; null if elections are disabled, and with two legs."""
     legs: NotRequired[dict[str, dict[str, Any]]]
-    """Only with [two legs](../your-robot.md#two-legs): for `left` and `right`, the leg's `consensus`, its number
-    of `failed_elections`, and its `foot` with the keys of the tipping margin and the motion."""
+    """Only with [two legs](../your-robot.md#two-legs): for `left` and `right`, the leg's
+    `consensus`, its number of `failed_elections`, and its `foot` with the keys of the tipping
+    margin and the motion."""
     realtime: RealtimeKeys | None
     """Timing statistics; null in lockstep."""
     mcu: dict[str, dict[str, Any]] | None
@@ -95,8 +98,9 @@ class SummaryKeys(TypedDict):
     heals: list[dict[str, Any]]
     """Links healed during the run, with the time to the next correct election."""
     lost_redundancy: NotRequired[list[dict[str, Any]]]
-    """Only with [spare links](../survive.md#network): each link or board of a ring that was down, as part,
-    from_s, until_s (null at the end of the run) and the number of outages. It is not a warning."""
+    """Only with [spare links](fail-operational.md#spare-links): each link or board of a ring that
+    was down, as part, from_s, until_s (null at the end of the run) and the number of outages. It is
+    not a warning."""
     chatter: list[dict[str, Any]]
     """Joints with a sustained, regular torque oscillation."""
     degraded: list[dict[str, Any]]

@@ -28,7 +28,7 @@ MISSING = "—"
 NOT_MET = "*"
 NOT_SETTLED = "did not settle"
 NOTES_PAGE = "Paper reproduction"
-"""The title of a page of the manual. A path would not exist after installation from a wheel."""
+"""The title of a page of the manual. A report may be read where decmesh is not installed."""
 
 
 class PublishedIndex(NamedTuple):

@@ -18,6 +18,7 @@ from typer.testing import CliRunner
 
 import tests.commands
 from decmesh.cli.application import app
+from decmesh.cli.command_table import GROUPS
 from decmesh.scenario.reading import available
 from protocol.process.exit_codes import ExitCode
 
@@ -43,14 +44,12 @@ def commands(group: Any, prefix: tuple[str, ...] = ()) -> Iterator[tuple[str, ..
 COMMANDS = list(commands(typer.main.get_command(app)))
 INTERACTIVE = [("live",), ("top",), ("plant",), ("board",), ("help",)]
 """Commands without a result of their own. They have no `--json`; scripts use `status`."""
-WIDTH = 76
-"""Usable line width in an 80-column terminal, without the margins."""
 
 
 @cache
 def help_text(*argv: str) -> str:
     """Return the help of a command as it is printed to a pipe."""
-    result = CliRunner().invoke(app, [*argv, "--help"], prog_name="decmesh")
+    result = CliRunner().invoke(app, [*argv, "--help"], prog_name="decmesh", env={"COLUMNS": "80"})
     assert result.exit_code == ExitCode.OK
     return result.output
 
@@ -62,11 +61,9 @@ def test_the_main_help_lists_first_steps_and_all_commands() -> None:
     first = [guide.index(f"decmesh {word}") for word in ("board", "unplug", "measure")]
     assert first == sorted(first)
     guide = decmesh("help", "--all").stdout
-    panels = ("Run", "Scenarios", "On a running robot", "Measure")
-    assert all(f"─ {panel} ─" in guide for panel in panels)
-    assert "─ Commands ─" not in guide, "every command is in a named panel"
+    assert re.findall(r"^(\S.*):$", guide, re.MULTILINE) == [*GROUPS, "Options"]
     for argv in COMMANDS:
-        assert f"│ {argv[0]} " in guide
+        assert f"\n  {argv[0]} " in guide
     assert "\x1b" not in guide
 
 
@@ -97,9 +94,7 @@ def test_every_command_has_a_valid_example(
 
 @pytest.mark.parametrize("argv", COMMANDS, ids=" ".join)
 def test_help_text_fits_80_columns(argv: tuple[str, ...]) -> None:
-    lines = help_text(*argv).splitlines()
-    text = [line for line in lines if line.startswith(" ") and "Usage:" not in line]
-    assert all(len(line.rstrip()) <= WIDTH + 1 for line in text)
+    assert [line for line in help_text(*argv).splitlines() if len(line) >= 80] == []
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,8 @@ import typer
 from typer.testing import CliRunner
 
 from decmesh.cli.application import app
-from decmesh.cli.command_table import ENTRIES
+from decmesh.cli.command_table import ENTRIES, GROUPS, MODULES
+from decmesh.cli.help_layout import summary
 
 MODULES_AT_EXIT = """
 import sys
@@ -39,14 +40,15 @@ def test_a_command_imports_no_other() -> None:
     assert modules_loaded_by("tune", "--help") & modules == {"decmesh.cli.tune"}
 
 
-def test_the_listed_help_equals_that_of_the_imported_commands(monkeypatch) -> None:
-    listed = CliRunner().invoke(app, ["help", "--all"]).output
-    monkeypatch.setattr(
-        "decmesh.cli.application.listed_commands",
-        lambda: dict(typer.main.get_command(app).commands),
-    )
-    assert listed == CliRunner().invoke(app, ["help", "--all"]).output
-    assert all(f"│ {name} " in listed for name in ENTRIES)
+def test_the_listed_help_equals_that_of_the_imported_commands() -> None:
+    listed = " ".join(CliRunner().invoke(app, ["help", "--all"]).output.split())
+    for name, command in typer.main.get_command(app).commands.items():
+        assert f" {name} {summary(command)} " in listed
+
+
+def test_every_command_is_in_one_group() -> None:
+    assert " ".join(GROUPS.values()).split() == list(ENTRIES)
+    assert set(" ".join(MODULES.values()).split()) <= set(ENTRIES)
 
 
 @pytest.mark.parametrize(

@@ -1,5 +1,6 @@
 """`-h`, `decmesh help` and the completion of `--set` keys, on every command."""
 
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -9,7 +10,9 @@ import typer
 from typer.testing import CliRunner
 
 from decmesh.cli.application import app
+from decmesh.cli.option_groups import OPTION_GROUPS
 from decmesh.stale_junit import remove_stale_junit
+from tests.docs.documents import CHAPTERS
 
 pytestmark = pytest.mark.slow
 
@@ -54,7 +57,56 @@ def test_any_scenario_selects_the_help_of_a_sweep() -> None:
 def test_the_main_help_and_a_prompt_fit_80_by_24() -> None:
     lines = CliRunner().invoke(app, ["--help"]).output.splitlines()
     assert len(lines) < 24
-    assert max(map(len, lines)) < 80
+    assert max(len(line) for line in lines if not line.startswith("Manual: ")) < 80
+
+
+def test_the_main_help_names_the_manual_of_the_checkout() -> None:
+    for argv in (["--help"], ["help", "--all"]):
+        assert output_of(*argv).endswith(f"\nManual: {CHAPTERS / 'README.md'}")
+
+
+def test_the_help_lists_each_option_once() -> None:
+    for path, command in commands(typer.main.get_command(app)):
+        if not hasattr(command, "commands"):
+            terms = re.findall(
+                r"^  (-\S+?(?:, -\S+)*)(?: |$)", output_of(*path, "-h"), re.MULTILINE
+            )
+            flags = [flag for p in command.params for flag in (*p.opts, *p.secondary_opts)]
+            expected = [flag for flag in (*flags, "-h", "--help") if flag.startswith("-")]
+            assert sorted(", ".join(terms).split(", ")) == sorted(expected), path
+
+
+@pytest.mark.parametrize("command", OPTION_GROUPS)
+def test_common_options_come_first(command: str) -> None:
+    headings = re.findall(r"^(\S.*):\n  ", output_of(*command.split(), "-h"), re.MULTILINE)
+    first, *_ = (heading for heading in headings if heading != "Arguments")
+    assert first == "Common options"
+
+
+@pytest.mark.parametrize(("columns", "longest"), [(60, 59), (80, 79), (200, 100)])
+def test_the_help_follows_the_width_of_the_terminal(
+    columns: int, longest: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COLUMNS", str(columns))
+    lines = [line for line in output_of("run", "-h").splitlines() if "Example:" not in line]
+    assert longest - 10 < max(map(len, lines)) <= longest
+
+
+@pytest.mark.parametrize(
+    ("command", "text"),
+    [
+        ("export", "--to VALUE File format. One of: csv, npz, parquet, candump. Default: csv."),
+        ("new", "--mass VALUE Body mass in kg. Range: 1 to 1000. Default: 80."),
+        ("explain", "--runs N Most runs to simulate. Minimum: 2. Default: 200."),
+        ("conform", "--joint VALUE Joint that the program drives. Required."),
+        ("firmware", "Range: 1 to 2. Default: 1."),
+        ("save", "the recording. Default: --verify."),
+        ("loss", "Usage: decmesh loss PROBABILITY [LINK] [OPTIONS]"),
+        ("study SCENARIO", "Usage: decmesh study SCENARIO [OPTIONS]"),
+    ],
+)
+def test_the_help_shows_usage_valid_values_and_defaults(command: str, text: str) -> None:
+    assert text in " ".join(output_of(*command.split(), "-h").split())
 
 
 @pytest.mark.parametrize(

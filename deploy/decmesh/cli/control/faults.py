@@ -50,9 +50,6 @@ ForOption = Annotated[
         help="Restore the earlier state after this simulated time, e.g. 500ms. Default: never.",
     ),
 ]
-FaultForOption = Annotated[
-    str | None, typer.Option("--for", help="Duration, e.g. 500ms. Default: until cleared.")
-]
 ModuleOption = Annotated[
     str | None,
     typer.Option(
@@ -250,7 +247,7 @@ def sensor(
     joint: JointArgument,
     fault: Annotated[FaultKind, typer.Argument(help="Fault to inject; ok clears the fault.")],
     which: Annotated[Faultable, typer.Option("--of", help="Affected sensor.")] = "encoder",
-    duration: FaultForOption = None,
+    duration: ForOption = None,
     amount: Annotated[str | None, typer.Option(help=AMOUNT_HELP)] = None,
     period: Annotated[str | None, typer.Option(help="Alias of --amount for slow.")] = None,
     delay: Annotated[str | None, typer.Option(help="Alias of --amount for delayed.")] = None,
@@ -295,7 +292,7 @@ def motor(
             help=f"For weak: the share of the torque limit that remains. Default: {WEAK_SHARE:.0%}."
         ),
     ] = None,
-    duration: FaultForOption = None,
+    duration: ForOption = None,
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -327,9 +324,10 @@ def unplug(
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Unplug a board by killing its process.
+    """Unplug a board from its joint.
 
-    A board that was started by hand leaves the run and waits for a plug.
+    Its process is killed. A board that was started by hand leaves the run
+    instead, and waits for a plug.
 
     Example: decmesh unplug knee --for 1s
     """

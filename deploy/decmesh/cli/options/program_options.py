@@ -32,7 +32,8 @@ def checked_by(parse: Callable[[str], object]) -> Callable[[Text], Text]:
 
 
 PriorityOption = Annotated[
-    bool, typer.Option(priority.FLAG, help="In realtime, run before all normal processes.")
+    bool,
+    typer.Option(priority.FLAG, help="In realtime, run before all normal processes (SCHED_FIFO)."),
 ]
 LifelineOption = Annotated[
     bool, typer.Option("--lifeline", help="Exit when standard input closes.")

@@ -55,7 +55,11 @@ class ClockTable(StrictTable):
 
 
 class SensorTable(StrictTable):
-    """Errors of a board's sensors."""
+    """Errors of a board's sensors.
+
+    `per_sqrt_hz` marks a white-noise density: one reading has the standard deviation
+    density / √tick, and its integral over t seconds has density · √t.
+    """
 
     encoder_bits: Annotated[int, Field(ge=0, le=32)] = 0
     """Encoder resolution in bits per revolution; 0 disables quantisation."""

@@ -188,6 +188,7 @@ class WrenchTable(EventTable):
     moment_nm: Annotated[float, Field(ge=-10_000, le=10_000)] = 0.0
     """Moment; positive is forward."""
     stimulus: AnyStimulus
+    """The waveform; its key `kind` selects the shape."""
 
 
 class TiltTable(EventTable):
@@ -201,6 +202,7 @@ class TiltTable(EventTable):
     velocity_deg_s: Annotated[float, Field(gt=0, le=1000)] | None = None
     """Peak velocity."""
     stimulus: AnyStimulus
+    """The waveform; its key `kind` selects the shape."""
 
 
 class TranslationTable(EventTable):
@@ -214,6 +216,7 @@ class TranslationTable(EventTable):
     velocity_m_s: Annotated[float, Field(gt=0, le=100)] | None = None
     """Peak velocity."""
     stimulus: AnyStimulus
+    """The waveform; its key `kind` selects the shape."""
 
 
 class ReferenceTable(EventTable):
@@ -221,7 +224,7 @@ class ReferenceTable(EventTable):
 
     do: Literal["reference"]
     joint: str
-    """Joint of the affected board, or `leader`."""
+    """The affected joint, or `leader`."""
     reference_deg: Annotated[float, Field(ge=-180, le=180)]
     """New reference angle."""
 
@@ -241,11 +244,11 @@ class LoadTable(EventTable):
 
 
 class PlugTable(EventTable):
-    """Unplug a board (kill its process), or plug in a new one. A socket takes a module."""
+    """Unplug a board, or plug in a new one. A socket takes a module."""
 
     do: Literal["unplug", "plug"]
     joint: str
-    """Joint of the affected board, or `leader`."""
+    """The affected joint, or `leader`."""
     link: SegmentSpecTable | None = None
     """Replacement segment installed with the board. Default: keep the current segment."""
     module: str | dict[str, Any] | None = None
@@ -275,7 +278,7 @@ class SensorFaultTable(EventTable, FaultAmounts):
 
     do: Literal["sensor"]
     joint: str
-    """Joint of the affected board, or `leader`."""
+    """The affected joint, or `leader`."""
     sensor: Faultable = "encoder"
     """Affected sensor."""
     fault: FaultKind
@@ -291,7 +294,7 @@ class MotorFaultTable(EventTable):
 
     do: Literal["motor"]
     joint: str
-    """Joint of the affected motor, or `leader`."""
+    """The affected joint, or `leader`."""
     fault: events.MotorFaultKind
     """off: no torque; weak: a lower limit; stuck: the last torque; jammed: locked; ok: clear."""
     share: Probability | None = None

@@ -14,8 +14,8 @@ class FailsafeTable(SelectingTable):
     """The default bridges short gaps and stops a board whose sensor has failed.
     ["fail-operational"](../survive.md) keeps the robot standing."""
     rules: Rules = DEFAULT_RULES
-    """The [version](../survive.md#versions-of-the-rules) of the fail-operational rules. Version 3 is
-    recommended."""
+    """The [version](fail-operational.md#versions-of-the-rules) of the fail-operational rules.
+    Version 3 is recommended."""
 
     def resolved(self) -> FailsafeSettings:
         """Return the settings. Basic mode has one version, so its digest ignores `rules`."""

@@ -17,11 +17,11 @@ class NetworkTable(StrictTable):
     spare_links: Annotated[
         list[Annotated[str, Field(max_length=200)]], Field(max_length=MESH_BOARDS_MAX)
     ] = []  # noqa: RUF012 - pydantic copies the default
-    """[Redundant cables](../survive.md#network) between boards that are not neighbours, e.g. `["ankle-hip"]`.
-    With two legs, a name without a side applies to both."""
+    """[Redundant cables](fail-operational.md#spare-links) between boards that are not neighbours,
+    e.g. `["ankle-hip"]`. With two legs, a name without a side applies to both."""
     neighbour_timeout_ms: Annotated[float, Field(gt=0.0, le=60_000.0)] | None = None
-    """A board takes a neighbour for [absent](../survive.md#detect-an-absent-neighbour) after this long
-    without a frame. Default: it knows at once, as with a detect pin."""
+    """A board takes a neighbour for [absent](../survive.md#detect-an-absent-neighbour) after this
+    long without a frame. Default: it knows at once, as with a detect pin."""
     ready_ms: Annotated[float, Field(ge=0.0, le=100.0)] | None = None
     """Computing time from the start of a tick until its frames leave; less than a tick. A
     [delay](faults.md#delays-in-ticks) makes a frame late only if it then misses the next

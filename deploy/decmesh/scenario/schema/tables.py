@@ -350,7 +350,7 @@ class ScenarioTable(StrictTable):
     """Kinds of warnings that do not fail `decmesh test`, e.g. `"chatter"`. They are not part of
     the scenario digest."""
     tolerate: Annotated[dict[str, str], BeforeValidator(checked_claims)] = {}
-    """[Claims](../test.md#claims-1) that `decmesh test` verifies, as a limit per kind of fault, e.g.
+    """[Claims](stress.md#claims) that `decmesh test` verifies, as a limit per kind of fault, e.g.
     `cut = "100ms"`. `false` drops an inherited claim, or the whole table. They are not part of the
     scenario digest."""
     run: RunTable = RunTable()
