@@ -28,11 +28,8 @@ def reason_categories() -> str:
 
 def gate_table() -> str:
     """Return the table of the categories that each gate counts."""
-    rows = [
-        (_name(category), *(_cell(gate, category) for gate in GATES.values()))
-        for category in Category
-    ]
-    return table(("category", *GATES), rows)
+    rows = [(name, _counted(gate)) for name, gate in GATES.items()]
+    return table(("gate", "categories that count"), rows)
 
 
 def _name(category: Category) -> str:
@@ -43,8 +40,12 @@ def _kinds(category: Category, among: frozenset[str] = frozenset(CATEGORIES)) ->
     return ", ".join(f"`{kind}`" for kind in sorted(among) if CATEGORIES[kind] is category)
 
 
-def _cell(gate: Gate, category: Category) -> str:
-    if not gate.counts(Reason(category, "", SPECIAL_CASES.get(category))):
-        return "no"
-    allowed = _kinds(category, among=gate.allowed)
-    return f"yes, except {allowed}" if allowed else "yes"
+def _counted(gate: Gate) -> str:
+    """Name the categories that count or, if they are the majority, the others."""
+    counted = [c for c in Category if gate.counts(Reason(c, "", SPECIAL_CASES.get(c)))]
+    others = [category for category in Category if category not in counted]
+    text = ", ".join(map(_name, counted))
+    if len(others) < len(counted):
+        text = "all except " + ", ".join(map(_name, others))
+    allowed = ", ".join(filter(None, (_kinds(c, among=gate.allowed) for c in counted)))
+    return f"{text}; but not {allowed}" if allowed else text

@@ -1,4 +1,4 @@
-"""Measure the tables of "Two legs" and "Bent knees" in tolerance-results.md.
+"""Measure the tables of "Two legs" and "Bent knees" in results/tolerance.md.
 
     python -m tests.bench.two_leg_goals plans biped g1.toml h1.toml t1.toml --count 20
 
