@@ -1,21 +1,26 @@
 """The examples of "Your robot" and its reference pages print the documented output."""
 
+import shutil
 from pathlib import Path
 
 import pytest
 
 from decmesh.launch.twin import run_twin
 from decmesh.scenario.load import load
+from tests.decmesh.bodies.robot_import import models
 from tests.docs.documents import (
     CHAPTERS,
     FENCE,
     Block,
     blocks,
     section,
+    session,
 )
 from tests.docs.shell import INSTALLATION, check, check_session, run_blocks
 
 pytestmark = pytest.mark.slow
+
+GUIDE = CHAPTERS / "your-robot.md"
 
 
 @pytest.mark.processes
@@ -25,19 +30,55 @@ def test_choosing_gains_prints_the_documented_advice(tmp_path: Path) -> None:
     check(steps, run_blocks(steps, tmp_path))
 
 
-def test_example_scenarios_load_and_the_pole_balances(tmp_path: Path) -> None:
-    examples = [
-        block.text for block in blocks(CHAPTERS / "reference/scenarios.md") if block.kind == "toml"
+def shown(*titles: str) -> list[Block]:
+    """Return the commands, outputs and files below the given headings of the guide."""
+    text = "".join(section(GUIDE, title) for title in titles)
+    return [
+        step
+        for block in blocks(GUIDE)
+        if block.text in text
+        for step in (session(block) if block.kind == "console" else [block])
     ]
-    pole, faults, *others = examples
-    path = tmp_path / "example.toml"
-    for text in (faults, *others):
-        path.write_text(text, encoding="utf-8")
-        load(str(path))
-    path.write_text(pole, encoding="utf-8")
+
+
+def examples(page: Path) -> list[str]:
+    return [block.text for block in blocks(page) if block.kind == "toml"]
+
+
+@pytest.mark.processes
+def test_creating_changing_and_tuning_print_the_documented_output(tmp_path: Path) -> None:
+    pytest.importorskip("mujoco")
+    steps = [
+        INSTALLATION,
+        *session(blocks(GUIDE)[0]),
+        *shown("Change a scenario", "Check and tune the gains"),
+    ]
+    check(steps, run_blocks(steps, tmp_path))
+
+
+def test_import_example_prints_the_documented_output(tmp_path: Path) -> None:
+    pytest.importorskip("mujoco")
+    shutil.copy(models.path_of(models.JVRC), tmp_path)
+    (example,) = (block for block in blocks(GUIDE) if "$ decmesh import" in block.text)
+    check_session(example, tmp_path)
+
+
+def test_the_pole_balances(tmp_path: Path) -> None:
+    path = tmp_path / "pole.toml"
+    path.write_text(examples(GUIDE)[0], encoding="utf-8")
     _, outcome = run_twin(load(str(path)))
     assert outcome.ending == "complete"
     assert abs(outcome.angles_rad[0]) < 0.01
+
+
+@pytest.mark.parametrize("page", ["scenarios.md", "bodies.md"])
+def test_example_scenarios_of_the_reference_load(page: str, tmp_path: Path) -> None:
+    texts = examples(CHAPTERS / "reference" / page)
+    assert texts
+    path = tmp_path / "example.toml"
+    for text in texts:
+        path.write_text(text, encoding="utf-8")
+        load(str(path))
 
 
 def test_scenario_example_prints_the_documented_output(tmp_path: Path) -> None:
@@ -45,4 +86,5 @@ def test_scenario_example_prints_the_documented_output(tmp_path: Path) -> None:
 
 
 def test_stability_example_prints_the_documented_output(tmp_path: Path) -> None:
-    check_session(blocks(CHAPTERS / "reference/bodies.md")[0], tmp_path)
+    example = next(b for b in blocks(CHAPTERS / "reference/bodies.md") if b.kind == "console")
+    check_session(example, tmp_path)
