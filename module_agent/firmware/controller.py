@@ -6,8 +6,8 @@ must depend only on its inputs so far: reading a clock, a file or unseeded rando
 run non-deterministic.
 
 The paper's controller is `control.servo.Servo`, and its election rule is
-`election.max_consensus.MaxConsensus`. `deploy/docs/reference/custom-code.md` has a custom example of each
-interface.
+`election.max_consensus.MaxConsensus`. `deploy/docs/reference/custom-code.md` has a custom example
+of each interface.
 """
 
 from collections.abc import Sequence

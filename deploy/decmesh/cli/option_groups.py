@@ -17,7 +17,7 @@ OPTION_GROUPS = {
         COMMON: "--duration --loss --delay --set --pace --hold --report --out --json --verbose",
         PASS_OR_FAIL: GATE_FLAGS,
         "Hot-plug": "--hot-plug --patience --plug-within",
-        "For a launcher": "--progress --by-hand --lifeline --spool",
+        "For a launcher": "--progress --by-hand --lifeline",
     },
     "test": {
         COMMON: "--set --seed --time --junit --out --json",

@@ -100,7 +100,7 @@ HotPlugOption = Annotated[
     bool,
     typer.Option(
         "--hot-plug",
-        help="You will stop and start boards: the end of a process is an unplug, not a death.",
+        help="Stop and start boards yourself: a board whose process ends counts as unplugged.",
     ),
 ]
 LiveOption = Annotated[

@@ -19,11 +19,13 @@ if TYPE_CHECKING:
     from decmesh.scenario.reading import WrittenScenario
     from decmesh.tuning.gains import Kind
 
+ScenarioArgument = Annotated[
+    str, typer.Argument(help="Scenario name (see `decmesh scenarios`) or TOML file.")
+]
+
 
 def tune(
-    scenario: Annotated[
-        str, typer.Argument(help="Scenario name (see `decmesh scenarios`) or TOML file.")
-    ],
+    scenario: ScenarioArgument,
     gains: Annotated[
         str, typer.Option(help="Comma-separated gains to tune: damping, gain, gravity.")
     ] = "damping,gain,gravity",
