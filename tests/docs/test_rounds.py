@@ -1,17 +1,73 @@
-"""The examples of "Rounds and latency" and its reference pages print the documented output."""
+"""The examples of "Rounds and latency" and "Several hosts" give the documented results."""
 
+import re
 from pathlib import Path
 
 import pytest
 
-from tests.docs.documents import (
-    CHAPTERS,
-    blocks,
-)
-from tests.docs.shell import check_session
+from tests.docs.documents import CHAPTERS, FENCE, Block, blocks, section
+from tests.docs.shell import INSTALLATION, check_session, run_blocks
 
 pytestmark = pytest.mark.slow
 
+ROUNDS = CHAPTERS / "rounds.md"
+HOSTS = CHAPTERS / "hosts.md"
+SESSIONS = [
+    block
+    for block in (*blocks(ROUNDS), *blocks(HOSTS))
+    if block.kind == "console" and "--rate" not in block.text  # Realtime depends on the host.
+]
 
-def test_bus_example_prints_the_documented_output(tmp_path: Path) -> None:
-    check_session(blocks(CHAPTERS / "reference/networks.md")[0], tmp_path)
+
+def command_of(title: str) -> str:
+    """Return the only bash block in a section of "Rounds and latency"."""
+    (command,) = (
+        fence["text"] for fence in FENCE.finditer(section(ROUNDS, title)) if fence["kind"] == "bash"
+    )
+    return command.rstrip("\n")
+
+
+def output_of(command: str, folder: Path) -> str:
+    return run_blocks([INSTALLATION, Block("bash", f"{command}\n", None)], folder)[-1]
+
+
+def documented_rows(title: str) -> list[list[str]]:
+    """Return the numbers in each row of a section's first table, which has a label per row."""
+    table = re.search(r"^\|-.*\n((?:\|.*\n)+)", section(ROUNDS, title), re.MULTILINE)
+    assert table
+    return [re.findall(r"\| ([\d,]+) ", row) for row in table[1].splitlines()]
+
+
+@pytest.mark.parametrize("block", SESSIONS, ids=lambda block: "-".join(block.text.split()[2:4]))
+def test_example_prints_the_documented_output(block: Block, tmp_path: Path) -> None:
+    check_session(block, tmp_path)
+
+
+def test_failover_study_gives_the_documented_table(tmp_path: Path) -> None:
+    title = "Fail-over"
+    printed = output_of(f"{command_of(title)} --workers 1", tmp_path)
+    measured = re.findall(r"(\d+) +1/1", printed)
+    assert len(measured) == 16
+    assert measured == [cell for row in documented_rows(title) for cell in row]
+
+
+def test_protocol_comparison_gives_the_documented_table(tmp_path: Path) -> None:
+    title = "Compare delays, buses and protocols"
+    printed = output_of(f"{command_of(title)} --workers 1", tmp_path)
+    lossy = [line.split() for line in printed.splitlines() if "/100" in line][3:]
+    measured = [
+        [cells[-9], cells[-4], *(share.removesuffix(".0") for share in cells[-3:])]
+        for cells in lossy
+    ]
+    assert measured == documented_rows(title)
+
+
+def test_settings_for_classical_can_are_valid(tmp_path: Path) -> None:
+    command = command_of("Put the robot on a bus").replace("decmesh run", "decmesh check")
+    assert output_of(command, tmp_path).startswith("paper: valid;")
+
+
+def test_each_host_gets_only_its_own_certificate(tmp_path: Path) -> None:
+    steps = [block for block in blocks(HOSTS) if block.file or block.kind == "bash"]
+    run_blocks([INSTALLATION, *steps], tmp_path)
+    assert {path.name for path in (tmp_path / "far/knee/keys").iterdir()} == {"ca.pem", "knee.pem"}

@@ -81,7 +81,7 @@ ATTACKERS = {
 
 def table() -> dict[str, dict[str, str]]:
     """Return the chapter's table as `yes` or `no` by column and row."""
-    text = section(CHAPTERS / "hosts.md", "Threat model")
+    text = section(CHAPTERS / "reference/networks.md", "Threat model")
     lines = [line for line in text.splitlines() if line.startswith("|")]
     header, _, *rows = [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines]
     return {column: {row[0]: row[i] for row in rows} for i, column in enumerate(header) if i}

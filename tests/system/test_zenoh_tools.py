@@ -85,7 +85,7 @@ def test_example_programs_of_the_manual_work(
 ) -> None:
     """ROS 2 cannot be installed like a library, so the parts that the example uses are mocked."""
     observer, bridge = [
-        block.text for block in blocks(CHAPTERS / "hosts.md") if block.kind == "python"
+        block.text for block in blocks(CHAPTERS / "reference/networks.md") if block.kind == "python"
     ]
     published: list[Any] = []
     ros, messages = MagicMock(), MagicMock()
