@@ -1,4 +1,4 @@
-/* The votes and the lease of a quorum election (deploy/docs/rounds.md). */
+/* The votes and the lease of a quorum election (deploy/docs/reference/elections.md). */
 #pragma once
 
 #include "board_file.h"

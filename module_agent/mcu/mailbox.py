@@ -1,6 +1,7 @@
 """Encoding of the mailbox through which the emulator and a firmware exchange records.
 
-`module_agent/c/mcu/mailbox.h` is the firmware's side, and deploy/docs/reference/files.md describes both.
+`module_agent/c/mcu/mailbox.h` is the firmware's side, and deploy/docs/reference/firmware.md
+describes both.
 """
 
 import struct

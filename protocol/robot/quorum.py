@@ -1,4 +1,4 @@
-"""Sizes and round counts of the quorum election (`deploy/docs/rounds.md`)."""
+"""Sizes and round counts of the quorum election (`deploy/docs/reference/elections.md`)."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-/* The interface between a firmware and the emulator; see deploy/docs/reference/files.md.
+/* The interface between a firmware and the emulator; see deploy/docs/reference/firmware.md.
  *
  * The host writes a request into the mailbox and wakes the core. The firmware replaces the request
  * with its reply and sleeps again. Both are sequences of records. Integers are little-endian.
