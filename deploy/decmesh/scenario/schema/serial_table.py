@@ -18,7 +18,7 @@ PORT_PATTERN = r"^[^\x00]*$"
 
 
 class SerialTable(StrictTable):
-    """A [real chip](firmware.md#put-a-real-chip-in-the-loop) that runs the board's `source`.
+    """A [real chip](firmware.md#real-chips) that runs the board's `source`.
 
     It is not part of the scenario digest.
     """
