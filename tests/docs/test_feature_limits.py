@@ -9,8 +9,11 @@ from typer.testing import CliRunner
 from decmesh.cli.application import app
 from decmesh.scenario.load import load
 from protocol.robot.scenario import ScenarioError
+from protocol.wire.control_requests import PaceOrder
 from tests.decmesh.emulation import needs_emulator, needs_mujoco
+from tests.docs.documents import ROOT
 from tests.docs.test_features import TEMPLATES, read_table
+from tests.plant_server.session.test_control import ask, plant
 
 STEP = f"board.*.source={TEMPLATES}/minimal/board.c"
 STEP_BUS = STEP, "bus.kind=can-fd"
@@ -128,6 +131,9 @@ LIMITS = {
 """For each row, its cases: a pattern of the error, a scenario and its settings."""
 COMMAND_FEATURES = {
     "Realtime": [("realtime|lockstep", REALTIME)],
+    "Realtime recording": [("is a realtime run",)],
+    "`bus.per`": [("per groups the cables",)],
+    "`bus.broadcast`": [("broadcasts on a bus|cross several cables",)],
     "External program": [("command", PROGRAM)],
     "Serial chip": [("serial", *SERIAL)],
     "Two legs": [("two legs", "body.legs=2")],
@@ -141,7 +147,14 @@ COMMAND_FEATURES = {
         )
     ],
 }
+BROADCASTER = "measure consensus --boards 3 --protocol broadcast.toml"
 ARGUMENTS = {
+    "save": f"save {ROOT}/tests/compatibility/recordings/02fa7b8/realtime",
+    "measure consensus": "measure consensus --bus can-fd/per=limb",
+    "measure consensus --graph ring": f"{BROADCASTER} --graph ring",
+    "measure consensus --bus can-fd --delay 2ms": (
+        f"{BROADCASTER} --graph line --bus can-fd --delay 2ms"
+    ),
     "study": "study paper --vary run.seed=1,2",
     "conform": "conform true --joint hip --scenario paper",
     "run --twin": "run paper --twin",
@@ -152,6 +165,25 @@ ARGUMENTS = {
     "measure posture": "measure posture",
 }
 """The complete form of each command that does not just take a scenario."""
+RUNNING = "Running realtime robot"
+PACE_ORDERS = {
+    "pause": PaceOrder(hold_after_ticks=0),
+    "step": PaceOrder(hold_after_ticks=1),
+    "pace": PaceOrder(pace=0.5),
+}
+"""The request that each command sends to a running plant."""
+COMMANDS = [
+    (feature, command.strip("`"))
+    for feature, commands, _ in read_table("Commands")[1:]
+    for command in commands.split(", ")
+]
+BROADCAST_ROBOT = f"""\
+extends = "paper"
+bus = {{ kind = "can-fd", broadcast = true }}
+board.ankle.source = "{TEMPLATES}/minimal/board.c"
+board.knee.source = "{TEMPLATES}/minimal/board.c"
+board.hip.source = "{TEMPLATES}/minimal/board.c"
+"""
 
 pytestmark = [pytest.mark.slow, needs_emulator, needs_mujoco]
 
@@ -170,16 +202,15 @@ def test_a_limit_is_rejected(row):
         assert re.search(pattern, problem), error.value
 
 
-@pytest.mark.parametrize(
-    ("feature", "command"),
-    [
-        (feature, command.strip("`"))
-        for feature, commands, _ in read_table("Commands")[1:]
-        for command in commands.split(", ")
-    ],
-)
+@pytest.mark.parametrize("command", [name for feature, name in COMMANDS if feature == RUNNING])
+def test_a_plant_without_a_lockstep_pace_rejects_the_command(command):
+    assert "a realtime run cannot" in ask(plant(), PACE_ORDERS[command])["refused"]
+
+
+@pytest.mark.parametrize(("feature", "command"), [row for row in COMMANDS if row[0] != RUNNING])
 def test_a_command_rejects_the_feature(feature, command, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    (tmp_path / "broadcast.toml").write_text(BROADCAST_ROBOT, encoding="utf-8")
     for pattern, *settings in COMMAND_FEATURES[feature]:
         arguments = shlex.split(ARGUMENTS.get(command, f"{command} paper"))
         result = CliRunner().invoke(app, [*arguments, *(f"--set={each}" for each in settings)])

@@ -19,8 +19,46 @@ from tests.docs.documents import (
     text_of,
 )
 from tests.docs.shell import INSTALLATION, check, check_session, run_blocks
+from tests.module_agent.step.projects import needs_compiler
 
 pytestmark = pytest.mark.slow
+
+GUIDE = CHAPTERS / "your-code.md"
+
+
+def guide_steps(start_text: str, *, until: str) -> list[Block]:
+    """Return the guide's steps from the first that has `start_text` to the first with `until`."""
+    steps = [
+        step
+        for block in blocks(GUIDE)
+        for step in (session(block) if block.kind == "console" else [block])
+    ]
+    labels = [f"{step.file} {step.text}" for step in steps]
+    start, end = (
+        next(number for number, label in enumerate(labels) if text in label)
+        for text in (start_text, until)
+    )
+    return [INSTALLATION, *steps[start:end]]
+
+
+def test_the_guide_opens_with_the_documented_output(tmp_path: Path) -> None:
+    check_session(blocks(GUIDE)[0], tmp_path)
+
+
+@pytest.mark.processes
+@pytest.mark.parametrize(
+    ("start", "until"),
+    [
+        pytest.param("my_servo.py", "--template servo", id="python"),
+        pytest.param("--template servo", "deploy.boards.hip_board", id="c", marks=needs_compiler),
+        pytest.param("deploy.boards.hip_board", "--template minimal", id="process"),
+        pytest.param("--template minimal", "--template serial", id="chip", marks=needs_emulator),
+    ],
+)
+def test_the_guide_prints_the_documented_output(start: str, until: str, tmp_path: Path) -> None:
+    steps = guide_steps(start, until=until)
+    assert any(step.kind == "text" for step in steps)
+    check(steps, run_blocks(steps, tmp_path))
 
 
 @pytest.mark.processes
@@ -40,16 +78,13 @@ def test_the_wiring_examples_print_the_documented_results(tmp_path: Path) -> Non
 
 @pytest.mark.processes
 @needs_emulator
-def test_mcu_page_changes_the_control_law_and_finds_a_clock_rate(tmp_path: Path) -> None:
-    first, *others = blocks(CHAPTERS / "reference/firmware.md")
+def test_firmware_page_changes_the_control_law_and_finds_a_clock_rate(tmp_path: Path) -> None:
     steps = [
-        block._replace(text=re.sub(r"duration_s=[\d.]+", "duration_s=0.03", block.text))
-        for block in others
-        if block.kind not in ("", "console")
+        block._replace(text=re.sub(r"(duration_s=|--duration )[\d.]+", r"\g<1>0.03", block.text))
+        for block in blocks(CHAPTERS / "reference/firmware.md")
+        if block.kind == "bash"
     ]
-    opening = [INSTALLATION, *session(first)]
-    out = run_blocks([*opening, *steps], tmp_path)
-    check(opening, out)
+    out = run_blocks([INSTALLATION, *steps], tmp_path)
     source = tmp_path / "my-firmware" / "servo.c"
     assert source.read_bytes() != source.with_suffix(".c.bak").read_bytes()
     summary = json.loads((tmp_path / "stiffer" / "summary.json").read_bytes())
@@ -63,7 +98,7 @@ def test_example_controllers_match_the_built_in_files(tmp_path: Path) -> None:
     """The examples equal the files apart from docstring and imports, and the TOML selects them."""
     examples = blocks(CHAPTERS / "reference/custom-code.md")
     listings = [block.text for block in examples if block.kind == "python"]
-    for code, file in zip(listings[:2], ("hysteresis", "computed_torque"), strict=True):
+    for code, file in zip(listings[1:3], ("hysteresis", "computed_torque"), strict=True):
         source = text_of(ROOT / f"deploy/decmesh/scenarios/{file}.py")
         _, _, after_docstring = source.split('"""', 2)
         # The files keep their import paths, because their bytes enter the scenario digest.
@@ -73,7 +108,7 @@ def test_example_controllers_match_the_built_in_files(tmp_path: Path) -> None:
         )
         assert code == after_docstring.lstrip().replace(imports, "from decmesh import BoardConfig,")
         assert len(code.splitlines()) <= 30
-    by_joint, chosen = (block.text for block in examples if block.kind == "toml")
+    chosen, by_joint = (block.text for block in examples if block.kind == "toml")
     path = tmp_path / "example.toml"
     path.write_text(by_joint, encoding="utf-8")
     assert [bool(board.controller) for board in load(str(path)).boards] == [False, False, True]
@@ -83,11 +118,3 @@ def test_example_controllers_match_the_built_in_files(tmp_path: Path) -> None:
     assert scenario.election.rule.reference == "hysteresis:Hysteresis"
     servos = [board.controller and board.controller.reference for board in scenario.boards]
     assert servos == ["computed_torque:ComputedTorque"] * 3
-
-
-def test_controller_example_prints_the_documented_output(tmp_path: Path) -> None:
-    check_session(blocks(CHAPTERS / "reference/custom-code.md")[0], tmp_path)
-
-
-def test_program_example_prints_the_documented_output(tmp_path: Path) -> None:
-    check_session(blocks(CHAPTERS / "reference/custom-code.md")[0], tmp_path)

@@ -41,7 +41,7 @@ from protocol.wire.timing import TickTiming, Timing
 from protocol.wire.trace import HeardFrame, Trace
 
 README = Path(frames.__file__).parents[1].joinpath("README.md").read_text(encoding="utf-8")
-FORMATS = (Path(frames.__file__).parents[2] / "deploy/docs/reference/files.md").read_text(
+FIRMWARE = (Path(frames.__file__).parents[2] / "deploy/docs/reference/firmware.md").read_text(
     encoding="utf-8"
 )
 MESSAGES: dict[str, Any] = {
@@ -132,7 +132,7 @@ def test_every_kind_has_a_vector() -> None:
 @pytest.mark.parametrize("kind", KINDS)
 def test_every_kind_has_its_section_with_its_table(kind: type) -> None:
     """`deploy.codegen` keeps the content of each table up to date."""
-    pages = README + FORMATS
+    pages = README + FIRMWARE
     _, _, section = pages.partition(f"### {kind.__name__} (kind {KINDS[kind]})")
     section, _, _ = section.partition("\n### ")
     name = re.sub("(?<=[a-z])(?=[A-Z])", "-", kind.__name__).lower()
