@@ -2,6 +2,7 @@
 
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -9,35 +10,48 @@ from pathlib import Path
 import pytest
 
 from protocol.process.exit_codes import ExitCode
-from tests.docs.documents import (
-    CHAPTERS,
-    blocks,
-    text_of,
-)
+from tests.docs.documents import CHAPTERS, ROOT, Block, blocks, section, text_of
 from tests.docs.shell import INSTALLATION, check, check_session, run_blocks
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.processes]
+
+START = CHAPTERS / "start.md"
+URDF = Path("tests", "docs", "small.urdf")
+INSTALLED = Block("bash", f'decmesh() {{ "{sys.executable}" -m decmesh "$@"; }}\n', None)
+"""Replaces the clone for steps that start no robot in processes, and so need no private ports."""
 
 
-@pytest.mark.processes
+def steps_of(title: str, folder: Path) -> list[Block]:
+    """Return the blocks of a section of "Start"."""
+    path = folder / "section.md"
+    path.write_text(section(START, title), encoding="utf-8")
+    return blocks(path)
+
+
+def test_installation_and_three_uses_print_the_documented_output(tmp_path: Path) -> None:
+    steps = blocks(START)[: -len(steps_of("Tutorial", tmp_path))]
+    out = run_blocks(steps, tmp_path)
+    check(steps, out)
+    assert re.search(
+        r"^Plug +hip unplugged .*: boards agreed \d+ ms later", "\n".join(out[1:]), re.MULTILINE
+    )
+    assert (tmp_path / "decmesh" / "swap" / "report.html").is_file()
+
+
 def test_tutorial_commands_print_the_documented_output(tmp_path: Path) -> None:
-    """The first block is tested with the README, so `make run` is skipped here."""
-    steps = [block for block in blocks(CHAPTERS / "start.md") if block.kind]
-    first = steps[0].text
-    assert first.split() == ["git", "clone", "…", "decmesh", "cd", "decmesh", "make", "run"]
-    steps[0] = steps[0]._replace(text=first.replace("make run\n", ""))
+    last_step = steps_of("6. Test your own robot", tmp_path)
+    steps = [INSTALLATION, *steps_of("Tutorial", tmp_path)[: -len(last_step)]]
     # The command for CI resumes the passing test, instead of repeating its runs.
     steps = [
         block._replace(text=re.sub(r"(?m)^decmesh test [^|\n]*$", r"\g<0> --out fixed", block.text))
         for block in steps
     ]
     check(steps, run_blocks(steps, tmp_path))
-    assert (tmp_path / "decmesh" / "results.xml").is_file()
+    assert (tmp_path / "results.xml").is_file()
 
 
-@pytest.mark.processes
 def test_tutorial_gate_fails_without_the_fix(tmp_path: Path) -> None:
-    steps = blocks(CHAPTERS / "start.md")
+    steps = blocks(START)
     (robot,) = (block.text for block in steps if block.file == "robot.toml")
     (command,) = (block.text for block in steps if "--junit" in block.text)
     (tmp_path / "robot.toml").write_text(robot, encoding="utf-8")
@@ -46,16 +60,24 @@ def test_tutorial_gate_fails_without_the_fix(tmp_path: Path) -> None:
     assert re.search("<failure .*sole-exceeded", text_of(tmp_path / "results.xml"))
 
 
-@pytest.mark.processes
-def test_first_experiments_print_the_documented_output(tmp_path: Path) -> None:
-    steps = [INSTALLATION, *(block for block in blocks(CHAPTERS / "start.md") if block.kind)]
+@pytest.mark.core
+def test_imported_robot_fails_a_claim_and_passes_with_the_proposed_cable(tmp_path: Path) -> None:
+    """The fix is tested on the finding, because confirming the claim takes over 1,000 runs."""
+    (tmp_path / URDF).parent.mkdir(parents=True)
+    shutil.copy(ROOT / URDF, tmp_path / URDF)
+    steps = [INSTALLED, *steps_of("6. Test your own robot", tmp_path)]
     out = run_blocks(steps, tmp_path)
     check(steps, out)
-    assert re.search(
-        r"^Plug +hip unplugged .*: boards agreed \d+ ms later", "\n".join(out), re.MULTILINE
-    )
-    assert (tmp_path / "swap" / "report.html").is_file()
+    (proposal,) = re.findall(r"spare_links = .*", "\n".join(out))
+    assert text_of(tmp_path / "small.toml").endswith(f"[network]\n{proposal}\n")
 
 
 def test_one_second_prints_the_documented_output(tmp_path: Path) -> None:
     check_session(blocks(CHAPTERS / "how-it-works.md")[0], tmp_path)
+
+
+def test_picture_shows_keys_of_the_wire_specification() -> None:
+    keys = re.findall(r">(dec/[^<]+)<", text_of(CHAPTERS / "images" / "processes.svg"))
+    assert len(keys) == 3
+    for key in keys:
+        assert f"| `{key}` |" in text_of(ROOT / "protocol" / "README.md")

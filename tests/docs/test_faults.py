@@ -1,0 +1,28 @@
+"""The examples of "Faults and hot-plug" run as documented."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from tests.docs.documents import CHAPTERS, Block, blocks
+from tests.docs.shell import INSTALLATION, check_session, run_blocks
+
+pytestmark = pytest.mark.slow
+
+BLOCKS = blocks(CHAPTERS / "faults.md")
+
+
+def test_jammed_motor_prints_the_documented_warning(tmp_path: Path) -> None:
+    (block,) = (block for block in BLOCKS if "fault='jammed'" in block.text)
+    check_session(block, tmp_path)
+
+
+@pytest.mark.processes
+def test_documented_module_attaches_to_the_documented_socket(tmp_path: Path) -> None:
+    (commands,) = (block.text for block in BLOCKS if "--module" in block.text)
+    start = "decmesh run socket.toml --duration 60 --pace 1 > run.log 2>&1 &\n"
+    wait = "until decmesh status --wait; do sleep 0.2; done\n"
+    steps = [INSTALLATION, *(block for block in BLOCKS if block.file)]
+    steps.append(Block("bash", f"{start}{wait}{commands}decmesh stop\nwait\ncat run.log\n", None))
+    assert re.search(r"neck: admitted", run_blocks(steps, tmp_path)[-1])
