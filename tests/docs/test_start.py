@@ -46,7 +46,18 @@ def test_tutorial_commands_print_the_documented_output(tmp_path: Path) -> None:
         block._replace(text=re.sub(r"(?m)^decmesh test [^|\n]*$", r"\g<0> --out fixed", block.text))
         for block in steps
     ]
-    check(steps, run_blocks(steps, tmp_path))
+    out = run_blocks(steps, tmp_path)
+    check(steps, out)
+    for omitted in (
+        "PASS  robot.toml  energy_j <= 40 is met: the value is 37.0",
+        "INCONCLUSIVE  robot.toml  loss=20%: not tested, because the scenario's own run fails",
+        "explain:   decmesh explain robot.toml",
+        "the push of 10 N on trunk at 0.5 s do not matter",
+        'spare_links = ["ankle-hip"]',
+        "Smallest failing scenario, from 22 runs: runs/robot-explained.toml",
+        "a run at the limit fails with less than 5 % probability, at 95 % confidence",
+    ):
+        assert omitted in "\n".join(out)
     assert (tmp_path / "results.xml").is_file()
 
 
