@@ -14,6 +14,7 @@ from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.watch import PlantWatch
 from protocol.robot.biped import LEGS, BipedGeometry
 from protocol.robot.events import PERFECT, values_of
+from protocol.robot.hardware import FootSpec
 from protocol.robot.states import State
 from protocol.wire.frames import NO_EPOCH
 from protocol.wire.status import (
@@ -84,6 +85,7 @@ def status(driver: Lockstep | RealtimeDriver, watch: PlantWatch) -> RobotStatus:
         if support is LEVEL
         else SupportStatus(support.tilt_rad, support.translation_m),
         foot=_foot(plant),
+        sole=_fixed_sole(plant),
         biped=biped,
         bus=None if plant.bus is None else _bus(plant.bus, joints),
         realtime=_deadlines(driver, joints) if isinstance(driver, RealtimeDriver) else None,
@@ -143,6 +145,11 @@ def _foot(plant: Plant) -> FootStatus | None:
     if foot is None or sole is None:
         return None
     return FootStatus(**foot._asdict(), ahead_m=sole.ahead_m, behind_m=sole.behind_m)
+
+
+def _fixed_sole(plant: Plant) -> FootSpec | None:
+    is_fixed = plant.body.foot is None and plant.config.body is None
+    return plant.config.foot if is_fixed else None
 
 
 def _biped(plant: Plant) -> BipedStatus | None:

@@ -12,6 +12,7 @@ Boards are named by their joints. With `omit_defaults`, a field that has its def
 from msgspec import UNSET, Struct, UnsetType, field
 
 from protocol.robot.biped import BipedGeometry
+from protocol.robot.hardware import FootSpec
 
 PointM = tuple[float, float]
 """A position as (forward, up) from the ankle's initial position."""
@@ -252,6 +253,8 @@ class RobotStatus(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """None unless the support has been moved."""
     foot: FootStatus | None = None
     """None unless the foot is free."""
+    sole: FootSpec | None = None
+    """The extent of a planar robot's fixed foot; None if the scenario gives none."""
     biped: BipedStatus | None = None
     """None unless the robot has two legs."""
     bus: BusStatus | None = None

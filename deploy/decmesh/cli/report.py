@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from decmesh.cli.comparison_table import print_comparison
 from decmesh.cli.control.faults import quantity
 from decmesh.cli.options.latest_run import latest_run
 from decmesh.cli.recordings import EndOption, StartOption, time_range
@@ -71,7 +72,8 @@ def report(
 ) -> None:
     """Write an HTML report of a run, or compare several runs.
 
-    Writes a self-contained report.html and saves each figure as SVG and PNG.
+    Writes a self-contained report.html and saves each figure as SVG and PNG. For several runs,
+    it also prints the settings that differ and the main measures, on standard error.
 
     Example: decmesh report runs/storm-20260101-120000 --epoch 12
     """
@@ -96,6 +98,8 @@ def report(
     with writing(folder):
         report_file, *figure_files = write(page, pictures, folder)
         motion_files = _write_motion(recording, folder, times_s, shapes, animation=animation)
+    if page.comparison is not None:
+        print_comparison(page.comparison)
     if as_json:
         print_json({"report": report_file, "figures": figure_files, "animation": motion_files})
         return

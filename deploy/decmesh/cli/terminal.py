@@ -65,14 +65,14 @@ def print_json(value: Any) -> None:
     print(printable_json(text))
 
 
-def print_table(table: Table) -> None:
+def print_table(table: Table, target: PlainConsole = out) -> None:
     """Print a table without cutting a value: fitted to a terminal, or unwrapped in a pipe."""
-    piped = not out.file.isatty()
-    blocks = [table] if piped else fitted(table, out.width)
+    piped = not target.file.isatty()
+    blocks = [table] if piped else fitted(table, target.width)
     for number, block in enumerate(blocks):
         if number:
-            out.line()
-        console = PlainConsole(width=max(out.width, natural_width(block)))
+            target.line()
+        console = PlainConsole(width=max(target.width, natural_width(block)), stderr=target.stderr)
         console.print(block, soft_wrap=piped)
 
 

@@ -29,11 +29,11 @@ from decmesh.plots.decimation import (
     min_max,
 )
 from decmesh.plots.drawing import (
-    FOOT_M,
     INK,
     LABELS_MAX,
     PALE,
     board_colour,
+    fixed_sole_m,
     labelled_rows,
     time_limits_s,
 )
@@ -136,9 +136,10 @@ class Film:
         pivot_m = robot.segments[0].start_m[0] if foot is None else foot.pivot_m[0]
         ground_m = np.array([-0.5 * reach_m, 0.5 * reach_m])
         axes.plot(ground_m, -slope * (ground_m - pivot_m), color=PALE, linewidth=1.0)
-        sole_m = (
-            [(pivot_m + x, 0.0) for x in FOOT_M] if foot is None else [foot.heel_m, foot.toes_m]
-        )
+        if foot is None:
+            sole_m = [(pivot_m + x_m, 0.0) for x_m in fixed_sole_m(self._run.run)]
+        else:
+            sole_m = [foot.heel_m, foot.toes_m]
         axes.plot(*zip(*sole_m, strict=True), color=INK, linewidth=4.0)
         for segment, board in zip(robot.segments, robot.boards, strict=True):
             hangs = segment.end_m[1] < segment.start_m[1]  # It can then lie over its parent.

@@ -23,6 +23,7 @@ from decmesh.live.view import (
     RobotView,
     RoundView,
     SegmentView,
+    fixed_foot_view,
     foot_view,
     motor_note,
 )
@@ -215,6 +216,8 @@ class RecordedRun:
             state = FootState._make(run.foot[row].tolist())
             ankle_m = [state.forward_m, state.up_m]
             foot = foot_view(boards[0].foot, state, float(forward_m))
+        elif boards[0].foot is not None:
+            foot = fixed_foot_view(boards[0].foot, float(tilt_rad), float(forward_m))
         joints_m = (joint_positions_m(boards, orientations_rad)[0] + ankle_m).tolist()
         x_m, y_m = com_m(boards, orientations_rad)[0] + ankle_m
         names = run.scenario.link_names

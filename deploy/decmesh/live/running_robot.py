@@ -27,6 +27,7 @@ from decmesh.live.view import (
     RobotView,
     RoundView,
     SegmentView,
+    fixed_foot_view,
     foot_view,
     motor_note,
 )
@@ -40,7 +41,6 @@ from protocol.wire.status import (
     BoardStatus,
     BusStatus,
     DeadlineStatus,
-    FootStatus,
     LinkStatus,
     RobotStatus,
     SupportStatus,
@@ -280,12 +280,14 @@ def status_view(status: RobotStatus, tick_s: float) -> RobotView:
         notes=notes,
         held=status.paused,
         pace=status.pace,
-        foot=None if status.foot is None else _foot(status.foot, support),
+        foot=_foot(status, support),
         biped=biped,
     )
 
 
-def _foot(foot: FootStatus, support: SupportStatus) -> FootView:
+def _foot(status: RobotStatus, support: SupportStatus) -> FootView | None:
+    if (foot := status.foot) is None:
+        return status.sole and fixed_foot_view(status.sole, support.tilt_rad, support.translation_m)
     return foot_view(
         FootSpec(foot.ahead_m, foot.behind_m),
         FootState._make(getattr(foot, name) for name in FootState._fields),

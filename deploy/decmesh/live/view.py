@@ -42,7 +42,7 @@ class SegmentView(Struct, frozen=True):
 
 
 class FootView(Struct, frozen=True):
-    """A free foot."""
+    """The sole of a planar robot."""
 
     heel_m: PointM
     toes_m: PointM
@@ -53,6 +53,13 @@ class FootView(Struct, frozen=True):
 def foot_view(sole: FootSpec, foot: FootState, translation_m: float) -> FootView:
     """Place a sole in space, above a support that has moved forward by `translation_m`."""
     ends_m = sole_ends_m(sole, np.array([foot.tilt_rad]))[0] + [foot.forward_m, foot.up_m]
+    heel_m, toes_m = map(tuple, ends_m.tolist())
+    return FootView(heel_m, toes_m, (translation_m, 0.0))
+
+
+def fixed_foot_view(sole: FootSpec, tilt_rad: float, translation_m: float) -> FootView:
+    """Place a sole that tilts and moves with the support."""
+    ends_m = sole_ends_m(sole, np.array([tilt_rad]))[0] + [translation_m, 0.0]
     heel_m, toes_m = map(tuple, ends_m.tolist())
     return FootView(heel_m, toes_m, (translation_m, 0.0))
 
@@ -144,7 +151,7 @@ class RobotView(Struct, frozen=True):
     held: bool = False
     pace: float | None = None
     foot: FootView | None = None
-    """None if the foot is fixed to the support."""
+    """None with two legs, and for a fixed foot whose extent the scenario does not give."""
     biped: BipedView | None = None
     """None for a planar robot. With two legs, `segments` does not follow the order of `boards`."""
 

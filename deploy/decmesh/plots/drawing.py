@@ -30,6 +30,7 @@ from decmesh.tabular.columns import (
     Floats,
     blockwise,
 )
+from protocol.robot.sole import plausible_sole
 
 ABSENT_STYLE: dict[str, Any] = {"facecolor": "white", "edgecolor": "0.55", "hatch": "/////"}
 POSES = 12
@@ -37,8 +38,6 @@ EXACT_BARS_TICKS_MAX = 20_000
 """The bars of a longer run are decimated."""
 VECTOR_DOTS_MAX = 2000
 """A path with more dots is rasterised, to keep vector files small."""
-FOOT_M = (-0.06, 0.18)
-"""Heel and toe, forward of the ankle. Only for drawing a fixed foot, which has no geometry."""
 LABELS_MAX, STRIP_LABELS_MAX = 6, 4
 STRIP_LABEL_SIZE = 6.0
 TIME_TICKS_S = (0.1, 0.3, 1.0, 3.0, 10.0, 30.0, 100.0, 300.0, 1000.0)
@@ -255,11 +254,19 @@ def draw_centre_of_mass(axes: Axes, motion: Motion, frame: Frame) -> None:
     panel_title(axes, "B", "Centre of mass")
 
 
+def fixed_sole_m(run: Trajectory) -> tuple[float, float]:
+    """Return heel and toes, forward of the ankle. A robot without a sole gets one of its size."""
+    boards = run.scenario.boards[: len(run.scenario.built_in)]
+    sole = boards[0].foot or plausible_sole(boards)
+    return -sole.behind_m, sole.ahead_m
+
+
 def draw_poses(axes: Axes, motion: Motion, frame: Frame) -> None:
     """Draw poses of the body at equal distances along its motion (panel C)."""
     axes.axhline(0.0, color=PALE, linewidth=0.6, zorder=0)
     if motion.soles_m is None:
-        axes.plot(FOOT_M, (0.0, 0.0), color=INK, linewidth=2.2, solid_capstyle="round", zorder=1)
+        sole_m = fixed_sole_m(motion.trajectory)
+        axes.plot(sole_m, (0.0, 0.0), color=INK, linewidth=2.2, solid_capstyle="round", zorder=1)
     for order, sample in enumerate(equidistant_samples(motion.joints_m)):
         colour = TIME_COLOURS(frame.time_norm(motion.times_s[sample] - frame.start_s))
         if motion.soles_m is not None:

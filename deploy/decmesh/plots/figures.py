@@ -24,7 +24,7 @@ from decmesh.plots import drawing
 from decmesh.plots.decimation import (
     min_max,
 )
-from decmesh.plots.drawing import FOOT_M, TIME_TICKS_S, Frame, LegendPlacement, Motion, Window
+from decmesh.plots.drawing import TIME_TICKS_S, Frame, LegendPlacement, Motion, Window
 from decmesh.plots.fault_marks import label_rows, mark_faults
 from decmesh.plots.text_size import drawable, legend_columns, legend_rows, names_width_in, shortened
 from decmesh.recording.changing_body import empty_sockets, measure_body
@@ -181,7 +181,9 @@ def _frame(motions: Sequence[Motion]) -> Frame:
     degrees = np.concatenate([motion.orientations_deg.ravel() for motion in motions])
     degrees = degrees[~np.isnan(degrees)]
     margin_deg = 0.05 * max(float(np.ptp(degrees)), 1.0)
-    ground_m = np.array([[x_m, y_m] for x_m in FOOT_M for y_m in (-0.04, 0.0)])
+    soles_m = [drawing.fixed_sole_m(motion.trajectory) for motion in motions]
+    depth_m = max(toes_m - heel_m for heel_m, toes_m in soles_m) / 6.0
+    ground_m = np.array([[x_m, y_m] for x_m in np.ravel(soles_m) for y_m in (-depth_m, 0.0)])
     bodies_m = [ground_m, *(motion.joints_m.reshape(-1, 2) for motion in motions)]
     bodies_m += [motion.soles_m.reshape(-1, 2) for motion in motions if motion.soles_m is not None]
     bodies_m += [_upright_trunk_m(motion.trajectory) for motion in motions]

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from decmesh.atomic_file import atomic_file
+from decmesh.report.comparison.tables import comparison
 from decmesh.report.opening import opening
 from decmesh.report.page import Page, Section
 from decmesh.report.pictures import Pictures
@@ -16,7 +17,7 @@ from decmesh.report.sections import motion_and_elections as sections
 from decmesh.report.sections.agreement import agreement
 from decmesh.report.sections.board_log import board_logs
 from decmesh.report.sections.bus import bus
-from decmesh.report.sections.details import differences_section, run_details
+from decmesh.report.sections.details import run_details
 from decmesh.report.sections.links import traffic
 from decmesh.report.sections.mcu import microcontrollers
 from decmesh.report.sections.plugs import plugs
@@ -44,10 +45,10 @@ def compose(runs: Sequence[ReportedRun], epoch: int | None = None) -> tuple[Page
             *(_excerpt_warning(run) for run in runs if run.is_excerpt),
             *(_incomplete_warning(run) for run in runs if not run.recording.complete),
         ],
+        comparison=comparison(runs) if len(runs) > 1 else None,
         openings=[opening(run, several=len(runs) > 1) for run in runs],
         sections=[
             sections.motion(runs, pictures),
-            *([differences_section(runs)] if len(runs) > 1 else ()),
             *two_legs(runs, pictures),
             sections.elections(legs, pictures),
             *(_consensus_sections(legs, pictures, epoch) if not all(in_realtime) else ()),

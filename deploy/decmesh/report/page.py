@@ -162,6 +162,19 @@ class Opening:
 
 
 @dataclass(frozen=True, slots=True)
+class Comparison:
+    """The differences between several runs, with one column per run."""
+
+    settings: PageTable | None
+    """None if no setting differs."""
+    further: PageTable | None
+    """The settings that do not fit into the first table."""
+    measures: PageTable
+    remark: str
+    """States that the settings or the motion are equal; empty if both differ."""
+
+
+@dataclass(frozen=True, slots=True)
 class Page:
     """The whole report."""
 
@@ -172,6 +185,7 @@ class Page:
     """Warnings about the recordings themselves, such as a missing end."""
     footer: str = ""
     openings: Sequence[Opening] = ()
+    comparison: Comparison | None = None
 
     def html(self) -> str:
         """Render the page as HTML."""

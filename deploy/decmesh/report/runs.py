@@ -9,7 +9,7 @@ from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.reading import read_recording
 from decmesh.recording.time_range import EXCERPT, WHOLE_RUN, TimeRange
-from decmesh.report.differences import differences, run_labels
+from decmesh.report.comparison.differences import differences, run_labels
 from decmesh.report.page import Remark
 from decmesh.tabular.column_statistics import (
     parts,

@@ -47,7 +47,7 @@ def scenario_tables(scenario: Scenario) -> Table:
         "network": _network(scenario),
         "bus": scenario.bus and _bus(scenario.bus),
         "failsafe": scenario.failsafe.operational and structs.asdict(scenario.failsafe),
-        "board": [_board(scenario, board) for board in scenario.built_in],
+        "board": [board_table(scenario, board) for board in scenario.built_in],
         "socket": [
             {"name": names[socket], "segment": names[scenario.structure.parents[socket]]}
             for socket in sorted(scenario.sockets)
@@ -111,7 +111,9 @@ def _initial_link_tables(scenario: Scenario) -> list[Table]:
 def _network(scenario: Scenario) -> Table:
     table: Table = {
         "spare_links": list(map(scenario.link_name, scenario.spare_links)),
-        "neighbour_timeout_ms": in_ms(scenario.neighbour_timeout_ticks * scenario.run.tick_s),
+        "neighbour_timeout_ms": duration(
+            scenario.neighbour_timeout_ticks, in_ms(scenario.run.tick_s)
+        ),
     }
     ready = {} if scenario.rig.link_ready_ms is None else {"ready_ms": scenario.rig.link_ready_ms}
     return {key: value for key, value in table.items() if value} | ready
@@ -145,7 +147,8 @@ def _bus(bus: BusSettings) -> Table:
     return table_of(BusTable, bus, **omitted)
 
 
-def _board(scenario: Scenario, index: int) -> Table:
+def board_table(scenario: Scenario, index: int) -> Table:
+    """Return the keys of a single board."""
     board, tick_s = scenario.boards[index], scenario.run.tick_s
     tick_ms = in_ms(tick_s)
     path, port = scenario.rig.firmware.get(board.joint), scenario.rig.serial.get(board.joint)

@@ -25,6 +25,7 @@ RUNS = {
     "arms": ["two-arms"],
     "chain": ["chain.toml"],
     "foot": ["paper", "--set", "run.engine=mujoco"],
+    "sole": ["paper", "--set", "board.ankle.foot={ahead_m=0.1, behind_m=0.3}"],
     "fall": ["fall.toml", "--set", "run.duration_s=2"],
 }
 
@@ -127,3 +128,35 @@ def test_two_recordings_are_side_by_side_with_their_outcomes(browser, recorded, 
         assert left["right"] < right["left"]
         assert page.texts(".run-name") == ["paper", "<i>fall"]
         assert not page.visible("[data-action=again]"), "opening a recording runs no code"
+
+
+def test_two_recordings_have_the_same_scales(browser, recorded):
+    with served_page(browser, recorded_source([recorded("paper"), recorded("fall")])) as page:
+
+        def distinct(selector, expression):
+            return f"new Set([...document.querySelectorAll('{selector}')].map((e) => {expression}))"
+
+        page.wait_for(".robot:last-child .bad .headline", "fell")
+        browser.evaluate("at.value = at.max; at.dispatchEvent(new Event('input'))")
+        limits = distinct(".tl-charts figure:first-child canvas", "e.dataset.low + e.dataset.high")
+        page.wait(f"{limits}.size === 1 && document.querySelector('[data-high]').dataset.high > 60")
+        lengths = distinct("[data-segment=shank]", "Math.round(e.getTotalLength())")
+        page.wait(f"{lengths}.size === 1")
+        (whole_s,) = set(page.each(".tl", "Number(e.dataset.to - e.dataset.from)"))
+        assert whole_s == pytest.approx(0.2), "the fall ends earlier"
+        page.click(".robot:first-child [title='Zoom in']")
+        spans = distinct(".tl", "e.dataset.to - e.dataset.from")
+        page.wait(f"{spans}.size === 1 && [...{spans}][0] < {0.6 * whole_s}")
+
+
+def test_a_fixed_foot_has_the_length_of_its_sole(browser, recorded):
+    with served_page(browser, recorded_source([recorded("sole")])) as page:
+        page.wait_for("svg.body .foot")
+        ((heel, toes),) = page.each("svg.body .foot", "[e.x1, e.x2].map((x) => x.baseVal.value)")
+        ((ankle, shank),) = page.each(
+            "[data-segment=shank]", "[e.x1.baseVal.value, e.getTotalLength()]"
+        )
+        metres = 0.5 / shank
+        assert [(heel - ankle) * metres, (toes - ankle) * metres] == pytest.approx(
+            [-0.3, 0.1], 1e-3
+        )

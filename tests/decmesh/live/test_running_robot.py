@@ -1,9 +1,12 @@
 """The curves that the page derives from two successive status replies."""
 
+from math import cos, sin
+
 import pytest
 
-from decmesh.live.running_robot import status_curves, status_point
-from protocol.wire.status import BusLineStatus, BusStatus
+from decmesh.live.running_robot import status_curves, status_point, status_view
+from protocol.robot.hardware import FootSpec
+from protocol.wire.status import BusLineStatus, BusStatus, SupportStatus
 from tests.decmesh.statuses import board_status, link_status, robot_status
 
 
@@ -48,3 +51,11 @@ def test_a_socket_has_an_angle_only_with_a_module(module, has_angle):
     current = robot_status(boards=[board_status("ankle"), board_status("knee"), socket])
     angles_deg = status_point(current, current)[1:4]
     assert [angle is not None for angle in angles_deg] == [True, True, has_angle]
+
+
+def test_a_fixed_sole_tilts_and_moves_with_the_support():
+    assert status_view(robot_status(), 0.001).foot is None
+    support = SupportStatus(tilt_rad=0.5, translation_m=1.0)
+    foot = status_view(robot_status(sole=FootSpec(0.2, 0.1), support=support), 0.001).foot
+    assert foot.toes_m == pytest.approx((1.0 + 0.2 * cos(0.5), -0.2 * sin(0.5)))
+    assert foot.heel_m == pytest.approx((1.0 - 0.1 * cos(0.5), 0.1 * sin(0.5)))

@@ -9,12 +9,14 @@ from decmesh.report.compose import compose, write
 from decmesh.report.runs import analyse_recording
 from tests.decmesh.browser import PROGRAM, Browser
 from tests.decmesh.recordings import long_names, recording, run, unfinished
+from tests.decmesh.report.pages import composed
 
 pytestmark = [
     pytest.mark.slow,
     pytest.mark.skipif(PROGRAM is None, reason="needs chromium (Debian: apt-get install chromium)"),
 ]
 PHONE, DESKTOP = 400, 1280
+TOP = "document.querySelector('%s').getBoundingClientRect().top + scrollY"
 
 
 @pytest.fixture(scope="module")
@@ -109,11 +111,26 @@ def test_markup_in_names_is_escaped(browser: Browser) -> None:
     assert browser.evaluate("document.querySelectorAll('header img').length") == 0
 
 
-def test_the_verdicts_are_on_the_first_screen(browser: Browser) -> None:
-    top = "document.querySelector('%s').getBoundingClientRect().top + scrollY"
-    assert browser.evaluate(top % ".headlines") < 800
+def test_a_comparison_opens_with_settings_and_measures(browser: Browser) -> None:
+    settings, measures = (TOP % f"#differences .table:nth-child({n}) tbody" for n in (1, 2))
+    assert browser.evaluate(settings) < 800
+    assert browser.evaluate(measures) < browser.evaluate(TOP % ".openings")
     if browser.width == DESKTOP:
-        assert browser.evaluate(top % "#motion img") < 800
+        assert browser.evaluate(measures) < 800
+
+
+def test_the_verdict_of_one_run_is_on_the_first_screen(
+    browser: Browser, page: Path, tmp_path: Path
+) -> None:
+    single = tmp_path / "report.html"
+    single.write_text(composed(recording(run(long_names(tmp_path))))[0].html(), encoding="utf-8")
+    events = list(browser.events)
+    browser.open(single, browser.width)
+    verdict_top, motion_top = (browser.evaluate(TOP % one) for one in (".headlines", "#motion img"))
+    browser.open(page, browser.width)
+    browser.events[:] = events
+    assert verdict_top < 800
+    assert motion_top < 800 or browser.width == PHONE
 
 
 def test_killed_run_has_a_warning_in_the_header(browser: Browser) -> None:

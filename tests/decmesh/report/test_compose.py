@@ -103,15 +103,15 @@ def test_report_has_all_sections(faulty_page: Page) -> None:
 
 
 def test_comparison_shows_runs_side_by_side(comparison: Page) -> None:
-    (differences,) = comparison.sections[1].blocks
+    assert comparison.comparison is not None
+    differences = comparison.comparison.settings
     assert isinstance(differences, PageTable)
     values = {row[0]: row[1:] for row in differences.rows}
-    assert values["recording"] == ["run 1", "run 2", "run 3"]
     assert values["scenario"] == ["lossy", "paper", "paper"]
     assert values["election.enabled"] == ["true", "false", "true"]
     (details,) = comparison.sections[-1].blocks
     assert isinstance(details, PageTable)
-    assert differences.header == details.header == ["", "run 1", "run 2", "run 3"]
+    assert differences.header[1:] == details.header[1:] == ["run 1", "run 2", "run 3"]
     labels = figures(comparison)
     assert labels["Elections over time"] == ["run 1", "run 2", "run 3"]
     assert labels["One epoch, frame by frame"] == ["run 1", "run 3"]

@@ -43,7 +43,7 @@ export class BipedDrawing extends Drawing {
     const side = Math.max(room * SIDE_SHARE, 2 * SIDE_MARGIN + ((room - 2 * (SIDE_MARGIN + FRONT_MARGIN)) * depth) / (depth + breadth));
     const panels = [["side", 0, side, SIDE_MARGIN], ["front", side, room - side, FRONT_MARGIN]];
     const scales = panels.map(([, , size, margin], axis) => Math.max(size - 2 * margin, 20) / (ranges[axis][1] - ranges[axis][0]));
-    const scale = Math.min(...scales, (height - TOP - BOTTOM) / Math.max(heightM, ...points.map((point) => point[2])));
+    const scale = this.commonScale(Math.min(...scales, (height - TOP - BOTTOM) / Math.max(heightM, ...points.map((point) => point[2]))));
     panels.forEach(([name, left, size], axis) => {
       const origin = left + size / 2 - (scale * (ranges[axis][0] + ranges[axis][1])) / 2;
       this[name] = { name, left, size, project: (point) => [origin + scale * point[axis], height - BOTTOM - scale * point[2]] };
@@ -106,7 +106,8 @@ export class BipedDrawing extends Drawing {
     const left = this.width - FEET_WIDTH;
     const [[back, ahead], [rightmost, leftmost]] = [0, 1].map((axis) => range(corners.map((point) => point[axis])));
     const room = Math.max(this.height - TOP - (FOOT_ROWS.length + 1) * ROW - 6, 20);
-    const scale = Math.min((FEET_WIDTH - 40) / (leftmost - rightmost), room / (ahead - back));
+    const fitting = Math.min((FEET_WIDTH - 40) / (leftmost - rightmost), room / (ahead - back));
+    const [scale] = this.scales.cover("pixels per metre of sole", this, fitting, fitting);
     const project = ([x, y]) => [left + 80 + scale * (y - (leftmost + rightmost) / 2), TOP - 4 + scale * (x - back)];
     const below = TOP + scale * (ahead - back) + 8;
     this.caption("feet", left + FEET_WIDTH / 2, 7, "Soles, toes down");

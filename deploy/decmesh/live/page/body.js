@@ -86,8 +86,9 @@ export function drawKey(parent, hasSockets, twoLegs) {
 }
 
 export class Drawing {
-  constructor(svg) {
+  constructor(svg, scales) {
     this.svg = svg;
+    this.scales = scales;
     this.layers = Object.fromEntries(LAYERS.map((name) => [name, create(svg, "g")]));
     this.shapes = new Map();
     this.heightM = 0; // The upright or greatest height, so that a crouch or collapse does not zoom in.
@@ -144,9 +145,14 @@ export class Drawing {
     this.width = width;
     this.labelWidth = LABEL.characterWidth * Math.max(...view.boards.map((board) => shortened(board.joint).length)) + 6;
     const room = Math.max(width - this.labelWidth - MARGIN.right, 20);
-    this.scale = Math.min(room / (right - left), (height - MARGIN.top - MARGIN.bottom) / (this.heightM - bottom));
+    this.scale = this.commonScale(Math.min(room / (right - left), (height - MARGIN.top - MARGIN.bottom) / (this.heightM - bottom)));
     this.origin = [this.labelWidth + 10 + room / 2 - (this.scale * (left + right)) / 2, height - MARGIN.bottom + this.scale * bottom];
     this.radius = Math.min(Math.max((0.24 * this.scale * this.heightM) / view.boards.length, 4), 9);
+  }
+
+  /** Return the pixels per metre at which every body on the page fits, given those of this one. */
+  commonScale(scale) {
+    return this.scales.cover("pixels per metre", this, scale, scale)[0];
   }
 
   project([x, y]) {
@@ -154,7 +160,7 @@ export class Drawing {
   }
 
   drawSupport(view) {
-    // A free foot has its own pose; a fixed one is a symbol that tilts with the support.
+    // A robot without a sole gets a symbol, which tilts with the support.
     const [x, y] = this.project(view.foot?.pivot_m ?? view.segments[0].start_m);
     const transform = `rotate(${view.tilt_deg} ${x} ${y})`;
     const size = this.scale * this.heightM;

@@ -124,7 +124,8 @@ export class LineChart {
     const time = (point) => point[0];
     const { axis } = scene;
     const shown = points.slice(Math.max(search(points, axis.from, time) - 1, 0), search(points, axis.to, time) + 1);
-    const [low, high] = this.limits(shown);
+    const [low, high] = this.limits(shown, scene.scales);
+    Object.assign(this.canvas.dataset, { low, high });
     const y = (value) => height - PAD - ((value - low) / (high - low)) * (height - 2 * PAD);
     for (const value of ticks(low, high, Math.max(2.5, height / 20))) {
       const row = Math.round(y(value)) + 0.5;
@@ -143,7 +144,7 @@ export class LineChart {
     });
   }
 
-  limits(points) {
+  limits(points, scales) {
     let [low, high] = this.curves.unit === "%" ? [0, 10] : [Infinity, -Infinity];
     for (const point of points) {
       for (let line = 0; line < this.values.length; line += 1) {
@@ -151,6 +152,7 @@ export class LineChart {
         if (value !== null) [low, high] = [Math.min(low, value), Math.max(high, value)];
       }
     }
+    [low, high] = scales.cover(this.curves.title, this, low, high);
     if (!Number.isFinite(high - low)) return [0, 1];
     const margin = Math.max((high - low) * 0.03, 0.005, Math.abs(high) * 1e-6);
     return [low - margin, high + margin];

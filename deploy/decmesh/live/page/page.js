@@ -5,6 +5,7 @@ import { connectRobot, connectToolbar } from "./commands.js";
 import { showOutcome } from "./outcome.js";
 import { Player } from "./player.js";
 import { Robot } from "./robot.js";
+import { Scales } from "./scales.js";
 import { fixed } from "./states.js";
 
 const RETRY_MS = 250;
@@ -54,7 +55,7 @@ function showPace({ held, pace }) {
 
 function createLiveRobot(about) {
   byId("robots").replaceChildren();
-  const robot = new Robot(byId("robots"), about.robots[0]);
+  const robot = new Robot(byId("robots"), about.robots[0], { scales: new Scales(about.robots) });
   connectRobot(robot);
   setName(robot.about.name);
   setMode("live", "Live");
@@ -90,7 +91,8 @@ function playBack(about, { atEnd }) {
   byId("robots").replaceChildren();
   byId("robots").classList.toggle("several", count > 1);
   const firstTickS = about.robots[0].tick_s; // The player counts the ticks of the first recording.
-  const robots = about.robots.map((one) => new Robot(byId("robots"), one, { onSeek: (tick) => player.go((tick * one.tick_s) / firstTickS) }));
+  const scales = new Scales(about.robots);
+  const robots = about.robots.map((one) => new Robot(byId("robots"), one, { scales, onSeek: (tick) => player.go((tick * one.tick_s) / firstTickS) }));
   const player = new Player(robots, async (tick) => {
     const answer = await get(`now?tick=${tick}`).catch(showFailure);
     if (!answer) return;
@@ -98,7 +100,7 @@ function playBack(about, { atEnd }) {
     showClock({ tick, time_s: tick * firstTickS });
     robots.forEach((robot, i) => {
       robot.draw(answer.robots[i]);
-      robot.timeline.show(answer.robots[i].tick);
+      robot.timeline.show((tick * firstTickS) / robot.about.tick_s); // Also beyond the end of a shorter run.
       robot.events.follow(answer.robots[i].tick);
     });
     await nextFrame();

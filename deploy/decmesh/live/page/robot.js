@@ -14,15 +14,16 @@ function setCell(row, i, text, className = "") {
 }
 
 export class Robot {
-  constructor(parent, about, { onSeek } = {}) {
+  constructor(parent, about, { scales, onSeek }) {
     this.about = about;
     this.element = parent.appendChild(document.getElementById("robot").content.cloneNode(true).firstElementChild);
     const twoLegs = about.legs.length > 0;
     this.element.classList.toggle("two-legs", twoLegs);
     for (const control of this.element.querySelectorAll(twoLegs ? ".one-leg-only" : ".two-legs-only")) control.remove();
-    this.drawing = new (twoLegs ? BipedDrawing : Drawing)(this.find("svg.body"));
+    this.drawing = new (twoLegs ? BipedDrawing : Drawing)(this.find("svg.body"), scales);
+    scales.listen(() => this.redraw());
     drawKey(this.find(".key"), about.sockets.length > 0, twoLegs);
-    this.timeline = new Timeline(this.find(".timeline-container"), this.find(".epoch"), about, { onSeek });
+    this.timeline = new Timeline(this.find(".timeline-container"), this.find(".epoch"), about, { scales, onSeek });
     this.events = new EventList(this.find(".events"), about, { onSeek });
     new ResizeObserver(() => this.redraw()).observe(this.find(".drawing"));
     this.find(".overview").addEventListener("click", (event) => this.select(event));

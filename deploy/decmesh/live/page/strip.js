@@ -56,7 +56,8 @@ export class EpochStrip {
     const { axis } = scene;
     const x = (tick) => axis.x(tick * this.tickS, width);
     const shown = cells.slice(search(cells, axis.from / this.tickS, (one) => one.end_tick), search(cells, axis.to / this.tickS, (one) => one.first_tick));
-    const roundsMax = shown.reduce((most, cell) => Math.max(most, cell.never ? this.setup.rounds : cell.rounds), 1);
+    const ownMax = shown.reduce((most, cell) => Math.max(most, cell.never ? this.setup.rounds : cell.rounds), 1);
+    const [, roundsMax] = scene.scales.cover("rounds", this, 0, ownMax);
     this.labels(area, roundsMax);
     plotArea(area, scene, () => {
       for (const cell of shown) {

@@ -1,13 +1,21 @@
-// The time range and the cursor that all charts of a timeline share, and the gestures that set them.
+// The time range and the cursor that all charts on the page share, and the gestures that set them.
 
 export const MARGIN = { left: 52, right: 8 };
 const DRAG_PX = 4;
 const ZOOM_STEP = 2;
 
 export class TimeAxis {
-  // `changed(moved)` is called after every change; `moved` is false if only the cursor changed.
-  constructor(spanMin, changed) {
-    Object.assign(this, { spanMin, changed, first: 0, last: 1, from: 0, to: 1, cursor: null });
+  constructor(spanMin) {
+    Object.assign(this, { spanMin, listeners: [], first: 0, last: 1, from: 0, to: 1, cursor: null });
+  }
+
+  // `listener(moved)` is called after every change; `moved` is false if only the cursor changed.
+  listen(listener) {
+    this.listeners.push(listener);
+  }
+
+  changed(moved) {
+    for (const listener of this.listeners) listener(moved);
   }
 
   get span() { return this.to - this.from; }

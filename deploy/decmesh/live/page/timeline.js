@@ -5,10 +5,9 @@ import { LineChart, drawRuler, element, number, write } from "./chart.js";
 import { EpochPanel } from "./epoch_panel.js";
 import { PlotChoice } from "./plot_choice.js";
 import { EpochStrip, plural } from "./strip.js";
-import { TimeAxis } from "./time_axis.js";
 import { LiveData, RecordedData, ask } from "./timeline_data.js";
 
-const [LIVE_SPAN_S, LIVE_SPAN_MIN_S, SPAN_MIN_TICKS] = [15, 2, 10];
+const [LIVE_SPAN_S, LIVE_SPAN_MIN_S] = [15, 2];
 const [EVENTS_KEPT, MARKS_MAX, NEAR_SHARE] = [5000, 60, 0.012];
 const PENDING_MS = 1000;
 const [WARNING, SEVERE] = ["tl-failed", "tl-failed tl-severe"];
@@ -53,19 +52,17 @@ function showFigures(list, figures) {
 }
 
 export class Timeline {
-  constructor(container, epochCard, about, { onSeek } = {}) {
-    Object.assign(this, { about, onSeek, live: about.ticks === undefined, events: [], position: null, selected: null, leg: 0, strips: [] });
+  constructor(container, epochCard, about, { scales, onSeek }) {
+    Object.assign(this, { about, scales, onSeek, live: about.ticks === undefined, events: [], position: null, selected: null, leg: 0, strips: [] });
     this.following = this.live;
     this.liveSpan = LIVE_SPAN_S;
-    this.axis = new TimeAxis(SPAN_MIN_TICKS * about.tick_s, (moved) => (moved ? this.moved() : this.redraw()));
+    this.axis = scales.axis;
+    this.axis.listen((moved) => (moved ? this.moved() : this.redraw()));
+    scales.listen(() => this.redraw());
     this.data = new (this.live ? LiveData : RecordedData)(about, () => this.redraw());
     this.build(container, epochCard);
     this.mark(about.events ?? []);
-    if (!this.live) {
-      this.axis.first = about.start_tick * about.tick_s;
-      this.axis.last = (about.start_tick + Math.max(about.ticks, 1)) * about.tick_s;
-      this.reset();
-    }
+    if (!this.live) this.reset();
     new ResizeObserver(() => this.redraw()).observe(this.charts);
   }
 
@@ -211,7 +208,7 @@ export class Timeline {
   step(by, leg = this.leg) {
     const period = this.setup.period_ticks;
     const epochAt = (seconds) => Math.floor(seconds / this.about.tick_s / period + 1e-6);
-    const last = this.live ? (this.data.cells.at(-1)?.epoch ?? 0) : epochAt(this.axis.last - this.about.tick_s);
+    const last = this.live ? (this.data.cells.at(-1)?.epoch ?? 0) : epochAt((this.about.start_tick + Math.max(this.about.ticks, 1) - 1) * this.about.tick_s);
     const start = this.live ? last : epochAt(this.position ?? 0);
     this.select(Math.min(Math.max(this.selected === null ? start : this.selected + by, 0), last), { leg });
   }
@@ -253,7 +250,7 @@ export class Timeline {
     if (data.summary.setup && !this.setup) this.complete(data.summary.setup);
     const events = this.events.filter(({ seconds }) => seconds >= axis.from && seconds <= axis.to);
     const readAt = axis.cursor ?? (this.live ? Math.min(this.focus(), axis.to) : position ?? axis.from);
-    const scene = { axis, position, readAt, newest: this.following && axis.cursor === null, events: events.length > MARKS_MAX ? [] : events };
+    const scene = { axis, scales: this.scales, position, readAt, newest: this.following && axis.cursor === null, events: events.length > MARKS_MAX ? [] : events };
     this.drawText(readAt);
     this.choice.fit();
     // A scrollbar narrows the plots; strip and ruler must keep the same time scale.

@@ -9,8 +9,7 @@ from decmesh.metrics.network.link_counts import MISSED, total
 from decmesh.metrics.posture.chatter import chatter_line
 from decmesh.metrics.posture.indices import NEVER, Elections
 from decmesh.recording.delivery_status import DeliveryStatus
-from decmesh.report.differences import differences
-from decmesh.report.page import Block, PageTable, Remark, Section
+from decmesh.report.page import PageTable, Section
 from decmesh.report.runs import ReportedRun, by_leg
 from decmesh.report.sections.run_table import NONE
 from decmesh.text.consensus_rows import (
@@ -22,8 +21,6 @@ from decmesh.text.consensus_rows import (
 from decmesh.text.overview import MODES
 from protocol.counts import counted
 
-SHOWN_MAX = 25
-"""Differences beyond this number go into a collapsed table."""
 DIGITS = 12
 """The number of hash digits shown; `summary.json` has the full hashes."""
 
@@ -40,39 +37,6 @@ def run_details(runs: Sequence[ReportedRun]) -> Section:
         text_columns=frozenset(range(len(header))),
     )
     return Section("glance", "Run details", [facts])
-
-
-def differences_section(runs: Sequence[ReportedRun]) -> Section:
-    """Build the table of differences between runs, with one column per run."""
-    traits = differences([run.recording for run in runs])
-    rows = [["recording", *(run.folder for run in runs)]]
-    rows += [[trait.name, *trait.values] for trait in traits]
-    header = ["", *(run.label for run in runs)]
-    shown, collapsed = rows[: SHOWN_MAX + 1], rows[SHOWN_MAX + 1 :]
-    blocks: list[Block] = [
-        PageTable(
-            "Differences",
-            "Scenario values, versions and events that differ between the runs. The run labels "
-            "in this report are derived from them.",
-            header,
-            shown,
-            text_columns=frozenset(range(len(header))),
-        )
-    ]
-    if collapsed:
-        blocks.append(
-            PageTable(
-                f"{len(collapsed)} more differences",
-                "Continuation of the table above.",
-                header,
-                collapsed,
-                text_columns=frozenset(range(len(header))),
-                folded=True,
-            )
-        )
-    if not traits:
-        blocks.append(Remark("The runs have the same scenario, seed and versions."))
-    return Section("differences", "How the runs differ", blocks)
 
 
 def _ended(run: ReportedRun) -> str:

@@ -4,6 +4,7 @@ import numpy as np
 import pytest
 
 from decmesh.metrics.posture.foot_margin import foot_margin
+from decmesh.plots.figures import stacked_figure
 from decmesh.report.page import Figure, PageTable
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, analyse_recording
@@ -45,3 +46,11 @@ def test_run_without_a_foot_is_omitted(tipping: ReportedRun) -> None:
     _, table = foot([tipping, footless], Pictures(several=True))
     assert isinstance(table, PageTable)
     assert [row[0] for row in table.rows] == ["tipping"]
+
+
+@pytest.mark.slow
+def test_the_poses_stand_on_the_robots_own_sole(tipping: ReportedRun) -> None:
+    figure = stacked_figure([("", tipping.recording.trajectory)], strip=False)
+    (poses,) = (axes for axes in figure.axes if axes.get_xlabel() == "Forward (m)")
+    _ground, sole, *_ = poses.lines
+    assert list(np.asarray(sole.get_xdata())) == [-0.005, 0.2]

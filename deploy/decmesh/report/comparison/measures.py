@@ -1,0 +1,99 @@
+"""The verdicts and main measures of several runs, side by side.
+
+Rows have the names that requirements and studies use. No value may look better because of a
+failure, so each one that a fall, a failed election or the end of the run limits is marked.
+"""
+
+from collections.abc import Iterator, Sequence
+
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.judgement import Status
+from decmesh.metrics.measures import COVERED_BY, lower_bounds, measure_names
+from decmesh.report.comparison.differences import Trait
+from decmesh.report.comparison.setting import NONE
+from plant_server.session.record import DIVERGED
+from protocol.process.streams import one_line
+
+UNDEFINED, FELL, LOWER_BOUND = "undefined", "†", "≥"
+NOTES = {
+    FELL: "The robot fell, so the value is not comparable with that of a robot that stands.",
+    LOWER_BOUND: "A lower bound, because the run ended before the next correct decision.",
+    UNDEFINED: "The run has no such value, e.g. because it did not settle or had no election.",
+}
+MOTION = {"overshoot_deg": "°", "settling_band_s": " s", "lean_deg": "°", "energy_j": " J"}
+ELECTIONS = {"rounds_max": "", "latency_max_ms": " ms", "leader_max_ms": " ms"}
+OCCASIONAL = {
+    "failover_ms": " ms",
+    "recovery_ms": " ms",
+    "chatter_nm": " N m",
+    "foot_tilt_deg": "°",
+    "sideways_cm": " cm",
+    "bus_load": "",
+    "cpu_load_max": "",
+    "missed_share": "",
+}
+"""Measures that are shown only if a run has a value other than 0."""
+UNITS = MOTION | ELECTIONS | OCCASIONAL
+OUTCOMES = {Status.PASS: "met", Status.INCONCLUSIVE: "inconclusive", Status.FAIL: "violated"}
+
+
+def measure_rows(runs: Sequence[RunAnalysis]) -> list[Trait]:
+    """Return the outcome of each run, its requirements and its measures."""
+    rows = [
+        Trait("verdict", tuple(run.status.name for run in runs)),
+        Trait("ending", tuple(one_line(f"{run.ending} at {run.ended_s:.10g} s") for run in runs)),
+        *([Trait("warnings", tuple(map(_warnings, runs)))] * any(run.verdicts for run in runs)),
+        *_requirement_rows(runs),
+        *(_measure_row(name, runs) for name in MOTION),
+    ]
+    if any(run.trajectory.scenario.election.enabled for run in runs):
+        rows.append(Trait("failed elections", tuple(map(_failed_elections, runs))))
+        rows += (_measure_row(name, runs) for name in ELECTIONS)
+    shown = (name for name in OCCASIONAL if any(_value(run, name) for run in runs))
+    return [*rows, *(_measure_row(name, runs) for name in shown)]
+
+
+def notes_on(rows: Sequence[Trait]) -> list[tuple[str, str]]:
+    """Return the marks that the measures have, with their explanations."""
+    cells = [cell for row in rows if row.name in UNITS for cell in row.values]
+    return [(mark, note) for mark, note in NOTES.items() if any(mark in cell for cell in cells)]
+
+
+def _warnings(run: RunAnalysis) -> str:
+    return one_line(", ".join(dict.fromkeys(warning.kind for warning in run.verdicts))) or "none"
+
+
+def _requirement_rows(runs: Sequence[RunAnalysis]) -> Iterator[Trait]:
+    outcomes = [{one.requirement: OUTCOMES[one.status] for one in run.requirements} for run in runs]
+    for text in dict.fromkeys(text for own in outcomes for text in own):
+        yield Trait(one_line(text), tuple(own.get(text, NONE) for own in outcomes))
+
+
+def _failed_elections(run: RunAnalysis) -> str:
+    legs = run.legs.values() or [run]
+    counts = [(leg.failed_elections, leg.elections.epochs) for leg in legs if leg.elections]
+    failed, epochs = (sum(count[column] for count in counts) for column in (0, 1))
+    return f"{failed:,} of {epochs:,}" if counts else NONE
+
+
+def _measure_row(name: str, runs: Sequence[RunAnalysis]) -> Trait:
+    return Trait(name, tuple(_cell(run, name) for run in runs))
+
+
+def _applies(run: RunAnalysis, name: str) -> bool:
+    return name in measure_names(run.trajectory.scenario)
+
+
+def _value(run: RunAnalysis, name: str) -> float | None:
+    return run.measure(name) if _applies(run, name) and run.ending != DIVERGED else None
+
+
+def _cell(run: RunAnalysis, name: str) -> str:
+    if (value := _value(run, name)) is None:
+        return UNDEFINED if _applies(run, name) else NONE
+    number = f"{value:,.0f}" if abs(value) >= 1e3 else f"{value:.4g}"  # noqa: PLR2004 - four digits
+    text = LOWER_BOUND * (name in (lower_bounds(run) or ())) + number + UNITS[name]
+    if name in COVERED_BY:
+        covered, epochs = run.measure(COVERED_BY[name]), run.measure("epochs")
+        text += f" (in {covered:,} of {epochs:,})" if covered != epochs else ""
+    return f"{text} {FELL}" if run.fell and name in MOTION else text

@@ -1,0 +1,73 @@
+"""The measures of a comparison hide no failure, and the command prints them with the settings."""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+import decmesh
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.report.comparison.measures import measure_rows, notes_on
+from decmesh.report.pictures import Pictures
+from tests.decmesh.cli.test_recordings import invoke
+from tests.decmesh.recordings import run
+
+pytestmark = pytest.mark.slow
+SHORT = "run.duration_s=0.5"
+
+
+def table(*trajectories):
+    rows = measure_rows([RunAnalysis(trajectory) for trajectory in trajectories])
+    return dict(rows), dict(notes_on(rows))
+
+
+def test_values_have_their_units_and_equal_the_measures():
+    healthy = run("paper", SHORT)
+    rows, notes = table(healthy, run("paper", SHORT, "election.enabled=false"))
+    assert rows["verdict"] == ("PASS", "PASS")
+    assert rows["energy_j"][0] == f"{RunAnalysis(healthy).measure('energy_j'):.4g} J"
+    assert rows["failed elections"] == ("0 of 5", "-")
+    assert rows["latency_max_ms"] == ("2 ms", "undefined")
+    assert list(notes) == ["undefined"]
+    assert not {"warnings", "bus_load", "failover_ms"} & rows.keys()
+
+
+def test_failed_elections_mark_the_values_that_leave_them_out():
+    cut = run("paper", SHORT, 'event=[{at_s=0.25, do="cut", link="knee-hip"}]')
+    rows, notes = table(cut, cut)
+    assert rows["failed elections"][0] == "2 of 5"
+    assert rows["latency_max_ms"][0] == "2 ms (in 3 of 5)"
+    assert rows["leader_max_ms"][0] == "≥200 ms"
+    assert "≥" in notes
+
+
+def test_a_fall_is_marked_and_a_diverged_run_has_no_values():
+    push = 'event=[{at_s=0.01, do="push", segment="trunk", force_n=3000, duration_s=0.3}]'
+    fallen = run("paper", "run.duration_s=2", push, 'require=["fell == 0"]')
+    rows, notes = table(fallen, replace(run("paper", SHORT), ending="diverged"))
+    assert rows["verdict"] == ("FAIL", "FAIL")
+    assert rows["fell == 0"] == ("violated", "-")
+    assert rows["energy_j"][0].endswith(" J †")
+    assert rows["energy_j"][1] == "undefined"
+    assert "†" in notes
+
+
+def test_the_command_prints_the_table_on_standard_error_and_keeps_text_literal(
+    tmp_path, monkeypatch
+):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(Pictures, "draw", lambda _pictures: None)
+    for folder, text in (("a", "plain"), ("[red]<b>", "[bold]<i>x</i>\x1b[31m")):
+        decmesh.run("paper", set={"run.duration_s": 0.05, "description": text}).save(folder)
+    result = invoke("report", "a", "[red]<b>", "--out", "both", "--json")
+    assert list(json.loads(result.stdout)) == ["report", "figures", "animation"]
+    header, _, description, _, verdict, *_, remark = result.stderr.splitlines()
+    assert header.split() == ["a", "[red]<b>"]
+    assert description.startswith("description")
+    assert "[bold]<i>x</i>" in description
+    assert "\x1b" not in result.stderr
+    assert verdict.split() == ["verdict", "PASS", "PASS"]
+    assert remark == "The motion is bit-identical."
+    page = (tmp_path / "both" / "report.html").read_text(encoding="utf-8")
+    assert "<i>" not in page
+    assert page.index("&lt;i&gt;x") < page.index("energy_j") < page.index('class="openings"')
