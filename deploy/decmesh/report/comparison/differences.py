@@ -17,6 +17,7 @@ from decmesh.report.comparison.events import usual_events
 from decmesh.report.comparison.run_settings import origin_settings, run_settings
 from decmesh.report.comparison.setting import HASH, NONE, VARIES, Settings, leaves, value_text
 from decmesh.scenario.schema.units import Table
+from protocol.robot.biped import CHAIN_JOINTS
 
 LABEL_TRAITS_MAX = 3
 """The largest number of differences that are used in a run's label."""
@@ -147,19 +148,30 @@ def _digits(number: str) -> int:
 
 
 def _implied_keys(differing: set[str], runs: Sequence[Settings]) -> Iterator[str]:
-    """Yield the differing keys that another difference explains."""
+    """Yield the differing keys that another difference explains.
+
+    The parts of a 3D body are fitted to the boards' segments, and a planar robot has no 3D body.
+    """
     has_one_body = sum(run["body.legs"].text != "1" for run in runs) == 1
     has_other_segments = any(key.startswith("board.") and ".link." in key for key in differing)
+    joints = {*_joints(runs), *CHAIN_JOINTS}
     for key in differing:
         cause = key.removesuffix(HASH) if key.endswith(HASH) else IMPLIED_BY.get(key)
-        is_fitted = has_other_segments and (".part." in key or key.startswith("body.trunk."))
-        if cause in differing or (key.startswith(GEOMETRY) and (has_one_body or is_fitted)):
+        is_holder = key.startswith("board.") and key.split(".")[1] not in joints
+        is_3d = is_holder or key.startswith(GEOMETRY)
+        is_part = key.startswith(GEOMETRY) and (".part." in key or ".trunk." in key)
+        if cause in differing or (is_3d and has_one_body) or (is_part and has_other_segments):
             yield key
+
+
+def _joints(runs: Sequence[Settings]) -> set[str]:
+    """Return the joints of the `[[board]]` tables of all runs."""
+    return {joint for run in runs for joint in run["board"].text.split(", ")}
 
 
 def _with_wildcards(traits: list[Trait], runs: Sequence[Settings]) -> list[Trait]:
     """Write a difference that every board has once, under `board.*`."""
-    joints = {joint for run in runs for joint in run["board"].text.split(", ")}
+    joints = _joints(runs)
 
     def for_all(trait: Trait) -> Trait:
         match trait.name.split(".", 2):
