@@ -81,14 +81,7 @@ def report(
 
     runs = runs or [latest_run()]
     times_s = [quantity(time, "time") for time in still or []]
-    if len(runs) > 1 and (animation or times_s):
-        raise typer.BadParameter(
-            f"--animation and --still take one run, but {len(runs)} were given", param_hint="DIR"
-        )
-    if meshes is not None and not animation:
-        raise typer.BadParameter(
-            "it applies to the animation; add --animation", param_hint="--meshes"
-        )
+    _check_motion_options(len(runs), times_s, meshes, animation=animation)
     selected = time_range(start, end)
     _check_stills(times_s, selected)
     reported_runs, page, pictures = _composed(runs, selected, epoch)
@@ -131,6 +124,19 @@ def _composed(
             page, pictures = compose(reported_runs, epoch)
         pictures.draw()  # Forks, so the spinner's thread must have ended.
     return reported_runs, page, pictures
+
+
+def _check_motion_options(
+    runs: int, times_s: Sequence[float], meshes: Path | None, *, animation: bool
+) -> None:
+    if runs > 1 and (animation or times_s):
+        raise typer.BadParameter(
+            f"--animation and --still take one run, but {runs} were given", param_hint="DIR"
+        )
+    if meshes is not None and not animation:
+        raise typer.BadParameter(
+            "it applies to the animation; add --animation", param_hint="--meshes"
+        )
 
 
 def _check_stills(times_s: Sequence[float], selected: TimeRange) -> None:

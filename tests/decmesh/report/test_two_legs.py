@@ -73,13 +73,13 @@ def test_the_centre_of_pressure_reaches_the_outer_edge_of_the_loaded_sole() -> N
 
 def test_one_leg_and_two_can_be_compared() -> None:
     planar = recording(run("biped", "run.duration_s=0.45", "event=[]", "body.legs=1"))
-    _, pictures = compose(
+    page, pictures = compose(
         [analyse_recording(planar, "a", 1), analyse_recording(toppling(), "b", 2)]
     )
     names = [image.name for image in pictures.images]
     assert len(set(names)) == len(names)
     assert {"motion", "motion-2", "elections-1", "elections-2-right"} <= set(names)
-    assert ["body.legs", "1", "2"] in tables(planar, toppling())["Differences"].rows
+    assert ["body.legs", "1", "2"] in page.comparison.settings.rows
 
 
 def test_playback_shows_the_lifted_foot_and_one_value_per_line() -> None:
