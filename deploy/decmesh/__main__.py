@@ -19,7 +19,9 @@ def main() -> NoReturn:
     remove_stale_junit(sys.argv[1:])
     exit_if_shadowed()
     from protocol.process.os_errors import run_main  # noqa: PLC0415 - only after the check
+    from protocol.process.xdg import unset_relative_folders  # noqa: PLC0415 - likewise
 
+    unset_relative_folders()
     # The matrices are small, and idle BLAS threads would take cores from the robot.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "1")  # Pydantic would scan every package.

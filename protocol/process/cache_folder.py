@@ -14,8 +14,11 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
+from protocol.process.xdg import xdg_folder
+
 CACHE = "DECMESH_CACHE"
 NO_CACHE = "neither XDG_CACHE_HOME nor HOME names a writable cache folder"
+REMEDY = "set XDG_CACHE_HOME to an absolute path to keep the builds"
 _temporary_by_pid: dict[int, str] = {}
 
 
@@ -39,13 +42,13 @@ def cache_folder() -> Path:
     os.environ[CACHE] = temporary = tempfile.mkdtemp(prefix="decmesh-cache-")
     _temporary_by_pid[os.getpid()] = temporary
     atexit.register(remove_temporary_cache)
-    sys.stderr.write(f"{NO_CACHE}; using a temporary one; set XDG_CACHE_HOME to keep the builds\n")
+    sys.stderr.write(f"{NO_CACHE}; using a temporary one; {REMEDY}\n")
     return Path(temporary)
 
 
 def _parents() -> Iterator[Path]:
-    if parent := os.environ.get("XDG_CACHE_HOME"):
-        yield Path(parent)
+    if parent := xdg_folder("XDG_CACHE_HOME"):
+        yield parent
     with suppress(RuntimeError):  # The user has neither HOME nor an account.
         yield Path.home() / ".cache"
 

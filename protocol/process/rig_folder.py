@@ -24,6 +24,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import IO, Any
 
+from protocol.process.xdg import xdg_folder
 from protocol.robot.scenario import Scenario, canonical
 from protocol.wire.wiring import Rig
 
@@ -39,8 +40,8 @@ def rig_folder() -> Path:
 
     Raises `OSError` if it is a symbolic link or belongs to another user.
     """
-    runtime = os.environ.get("XDG_RUNTIME_DIR")
-    folder = Path(runtime) / "decmesh" if runtime else _fallback_folder()
+    runtime = xdg_folder("XDG_RUNTIME_DIR")
+    folder = runtime / "decmesh" if runtime else _fallback_folder()
     with suppress(FileExistsError):
         folder.mkdir(mode=0o700, parents=True)
     if folder.is_symlink():

@@ -1,12 +1,16 @@
 """The choice of the cache folder, and its fallback."""
 
+import os
 import subprocess
 import sys
+import tempfile
 
 import pytest
 
 from decmesh.cli.options import latest_run
 from protocol.process.cache_folder import CACHE, cache_folder
+from protocol.process.rig_folder import rig_folder
+from protocol.process.xdg import unset_relative_folders
 
 WITHOUT_ACCOUNT = """
 import pwd
@@ -25,6 +29,23 @@ def test_the_variables_apply_in_order(tmp_path, monkeypatch):
     assert latest_run._note().is_relative_to(cache_folder())
     monkeypatch.delenv("XDG_CACHE_HOME")
     assert cache_folder() == tmp_path / "HOME/.cache/decmesh"
+
+
+@pytest.mark.parametrize("value", ["~/.cache", "cache", ".", ""])
+def test_a_relative_xdg_variable_is_ignored(value, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "tmp"))
+    monkeypatch.delenv(CACHE, raising=False)
+    monkeypatch.setenv("HOME", str(tmp_path / "home"))
+    for name in ("XDG_CACHE_HOME", "XDG_RUNTIME_DIR"):
+        monkeypatch.setenv(name, value)
+    assert cache_folder() == tmp_path / "home/.cache/decmesh"
+    assert rig_folder().parent == tmp_path / "tmp"
+    assert sorted(each.name for each in tmp_path.iterdir()) == ["home", "tmp"]
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    unset_relative_folders()
+    assert "XDG_CACHE_HOME" not in os.environ
+    assert os.environ["XDG_CONFIG_HOME"] == str(tmp_path)
 
 
 @pytest.mark.parametrize("home", [{}, {"HOME": __file__}], ids=["unset", "unwritable"])
