@@ -1,27 +1,25 @@
 """Compile a robot with MuJoCo, without the assets that its dynamics do not depend on."""
 
-import re
-from collections.abc import Iterator
-from contextlib import contextmanager
 from math import isnan
 from pathlib import Path
 from typing import Any, NamedTuple
-from warnings import catch_warnings
-from xml.etree.ElementTree import Element, tostring
 
 from decmesh.bodies.robot_import import urdf
 from decmesh.bodies.robot_import.contacts import enable_paired_shapes
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
+from decmesh.bodies.robot_import.document import load_document, mujoco_spec, remove_deformables
 from decmesh.bodies.robot_import.error import RobotError
 from decmesh.bodies.robot_import.inertia import take_inertia
+from decmesh.bodies.robot_import.key_elements import select_keyframe
+from decmesh.bodies.robot_import.mesh_folders import absolute_mesh_path
 from decmesh.bodies.robot_import.mesh_shapes import (
     MeshShape,
     add_mesh_sites,
     mesh_name,
     urdf_meshes,
 )
-from decmesh.bodies.robot_import.removed_options import update_removed_options
-from decmesh.bodies.robot_import.source import parse_document, read_referenced
+from decmesh.bodies.robot_import.source import parse_document
+from decmesh.bodies.robot_import.transmissions import keep_actuated_tendons, settle_actuators
 from decmesh.bodies.robot_import.xacro_elements import report_leftovers
 from decmesh.tabular.columns import Floats
 from plant_server.body.mujoco_library import mujoco
@@ -29,16 +27,8 @@ from plant_server.body.mujoco_library import mujoco
 NEGLIGIBLE_KG = 1e-6
 """MuJoCo requires a mass for every moving body. At most this mass counts as none."""
 SIZES_MAX = {"bodies": 1000, "joints": 300}
-ATTACHED_DEPTH_MAX = 4
-_UNUSED = ("sensors", "keys", "tuples", "pairs", "equalities", "skins", "flexes")
+_UNUSED = ("sensors", "tuples", "pairs", "equalities", "skins", "flexes")
 _ASSETS = ("materials", "textures", "hfields")
-_ON_JOINTS = (mujoco.mjtTrn.mjTRN_JOINT, mujoco.mjtTrn.mjTRN_JOINTINPARENT)
-_POSITION = re.compile(r",? line \d+|(?:XML )?Error: ")
-"""MuJoCo's line numbers refer to the simplified text."""
-_UNKNOWN = {
-    r"unrecognized attribute: ('.*?') Element '(.*?)'": r"attribute \1 in <\2>",
-    r"unrecognized element Element '(.*?)'": r"element <\1> here",
-}
 
 
 class CompiledRobot(NamedTuple):
@@ -49,37 +39,39 @@ class CompiledRobot(NamedTuple):
     inertias: dict[int, Floats]
     """The tensors that the file specifies, by body, in the body's inertial frame."""
     has_loops: bool
-    has_other_actuators: bool
-    """Some actuators act on tendons or sites instead of joints."""
+    has_unread_actuators: bool
+    """Some muscles, or actuators on tendons or sites, had to be deleted."""
     unpowered: frozenset[str]
     """Joints that a URDF marks as having no motor."""
     meshes: dict[int, MeshShape]
     """The mesh shapes, by the site that has their pose."""
-    keyframes: dict[str, list[float]]
-    """The `qpos` of each named keyframe."""
+    key_size: int
+    """The number of values in the requested keyframe's `qpos`, or 0 for an attached model's."""
 
 
 def compile_robot(
-    text: str, folder: Path, notes: DiagnosticGroups, warnings: DiagnosticGroups
+    text: str,
+    folder: Path,
+    notes: DiagnosticGroups,
+    warnings: DiagnosticGroups,
+    keyframe: str | None = None,
 ) -> CompiledRobot:
-    """Compile a file's text; `folder` holds the files it refers to. Raises `RobotError`."""
+    """Compile a file's text; `folder` holds the files it refers to. Raises `RobotError`.
+
+    The model has the names of all keyframes, but the `qpos` of `keyframe` only.
+    """
     root = parse_document(text, folder)
     report_leftovers(root, notes, warnings)
     armatures_kg_m2 = urdf.armatures_kg_m2(root)
     link_meshes = list(urdf_meshes(root, folder))
     has_loops = root.tag == "robot" and urdf.simplify(root, notes, warnings)
-    unpowered = urdf.unpowered(root)
-    attached: dict[str, bytes] = {}
-    _prepare(root, folder, attached, notes, warnings)
-    with quiet_mujoco():
-        spec = mujoco.MjSpec.from_string(tostring(root, encoding="unicode"), include=attached)
-        for kind, limit in SIZES_MAX.items():
-            if (count := len(getattr(spec, kind))) > limit:
-                raise RobotError(f"{count} {kind} exceed the limit of {limit}; simplify the model")
+    document = load_document(root, folder, notes)
+    select_keyframe(document, keyframe)
+    for tree in document.trees:
+        warnings.add("deformable bodies omitted with their mass", remove_deformables(tree))
+    with mujoco_spec(document) as spec:
+        _check_size(spec)
         has_loops |= _report_constraints(spec, notes, warnings)
-        others = [actuator for actuator in spec.actuators if actuator.trntype not in _ON_JOINTS]
-        for actuator in others:
-            spec.delete(actuator)
         for joint in spec.joints:
             joint.armature = armatures_kg_m2.get(joint.name, joint.armature)
         enable_paired_shapes(spec, notes)
@@ -87,87 +79,50 @@ def compile_robot(
         sites += [
             (spec.body(link).add_site(), mesh) for link, mesh in link_meshes if spec.body(link)
         ]
-        keyframes = {key.name: list(key.qpos) for key in spec.keys if key.name}
+        key_size = next((len(key.qpos) for key in spec.keys if key.name == keyframe), 0)
         _strip(spec, folder, warnings)
-        tensors = [
-            (body, take_inertia(body, notes, warnings))
-            for body in spec.bodies[1:]
-            if _has_inertial(spec, body)
-        ]
-        model = spec.compile()
-        data = mujoco.MjData(model)
-        mujoco.mj_kinematics(model, data)
-        mujoco.mj_comPos(model, data)
-    if not model.njnt:
-        raise RobotError("the model has no movable joint")
-    if model.body_mass.max() <= NEGLIGIBLE_KG:
-        causes = "; ".join(warnings.lines()) or "add <inertial> elements"
-        raise RobotError(f"no body has a mass; {causes}")
+        has_unread = not settle_actuators(spec, warnings)
+        model, data, inertias = _compile(spec, notes, warnings)
+    _check_content(model, warnings)
+    meshes = {site.id: mesh for site, mesh in sites}
+    return CompiledRobot(
+        model, data, inertias, has_loops, has_unread, urdf.unpowered(root), meshes, key_size
+    )
+
+
+def _compile(
+    spec: Any, notes: DiagnosticGroups, warnings: DiagnosticGroups
+) -> tuple[Any, Any, dict[int, Floats]]:
+    """Return the model, its data in the zero pose, and the tensors that the file specifies."""
+    tensors = [
+        (body, take_inertia(body, notes, warnings))
+        for body in spec.bodies[1:]
+        if _has_inertial(spec, body)
+    ]
+    model = spec.compile()
+    data = mujoco.MjData(model)
+    for stage in (mujoco.mj_kinematics, mujoco.mj_comPos, mujoco.mj_tendon, mujoco.mj_transmission):
+        stage(model, data)
     inertias = {  # settotalmass scales the inertia with the mass.
         body.id: tensor * (model.body_mass[body.id] / body.mass)
         for body, tensor in tensors
         if body.mass > NEGLIGIBLE_KG
     }
-    meshes = {site.id: mesh for site, mesh in sites}
-    return CompiledRobot(
-        model, data, inertias, has_loops, bool(others), unpowered, meshes, keyframes
-    )
+    return model, data, inertias
 
 
-@contextmanager
-def quiet_mujoco() -> Iterator[None]:
-    """Turn errors into `RobotError`. Without a handler, a warning creates MUJOCO_LOG.TXT."""
-    handler = mujoco.get_mju_user_warning()
-    mujoco.set_mju_user_warning(lambda _: None)
-    try:
-        with catch_warnings(action="ignore"):
-            yield
-    except (ValueError, mujoco.FatalError) as error:
-        problem = _POSITION.sub("", " ".join(str(error).split()))
-        for pattern, unknown in _UNKNOWN.items():
-            if match := re.search(pattern, problem):
-                problem = (
-                    f"MuJoCo {mujoco.__version__} has no {match.expand(unknown)};"
-                    " correct it or delete it"
-                )
-        raise RobotError(problem) from error
-    finally:
-        mujoco.set_mju_user_warning(handler)
+def _check_size(spec: Any) -> None:
+    for kind, limit in SIZES_MAX.items():
+        if (count := len(getattr(spec, kind))) > limit:
+            raise RobotError(f"{count} {kind} exceed the limit of {limit}; simplify the model")
 
 
-def _prepare(
-    root: Element,
-    folder: Path,
-    attached: dict[str, bytes],
-    notes: DiagnosticGroups,
-    warnings: DiagnosticGroups,
-    *,
-    depth: int = 0,
-) -> None:
-    """Update old options, remove deformable bodies, and add attached models to `attached`."""
-    update_removed_options(root, notes)
-    for parent in root.findall(".//flexcomp/.."):
-        for flex in parent.findall("flexcomp"):
-            warnings.add("deformable bodies omitted with their mass", [flex.get("name", "")])
-            parent.remove(flex)
-    for part in root.findall("asset/model[@file]"):
-        name = part.attrib["file"]
-        if depth >= ATTACHED_DEPTH_MAX:
-            raise RobotError(f"{name}: models are attached over {ATTACHED_DEPTH_MAX} levels deep")
-        path, text = read_referenced(name, (folder,))
-        inner = parse_document(text, path.parent)
-        for mesh in inner.findall("asset/mesh[@file]"):
-            mesh.set("file", str(path.parent.resolve() / _mesh_folder(inner) / mesh.attrib["file"]))
-        _prepare(inner, path.parent, attached, notes, warnings, depth=depth + 1)
-        part.set("file", f"attached_{len(attached)}.xml")
-        attached[part.attrib["file"]] = tostring(inner, encoding="utf-8")
-
-
-def _mesh_folder(root: Element) -> str:
-    options = {
-        key: value for compiler in root.findall("compiler") for key, value in compiler.items()
-    }
-    return options.get("meshdir", options.get("assetdir", ""))
+def _check_content(model: Any, warnings: DiagnosticGroups) -> None:
+    if not model.njnt:
+        raise RobotError("the model has no movable joint")
+    if model.body_mass.max() <= NEGLIGIBLE_KG:
+        causes = "; ".join(warnings.lines()) or "add <inertial> elements"
+        raise RobotError(f"no body has a mass; {causes}")
 
 
 def _report_constraints(spec: Any, notes: DiagnosticGroups, warnings: DiagnosticGroups) -> bool:
@@ -190,7 +145,7 @@ def _report_constraints(spec: Any, notes: DiagnosticGroups, warnings: Diagnostic
                 [f"{constraint.name1}-{constraint.name2 or 'world'}"],
             )
     warnings.add(urdf.CLOSED_CHAINS, loops)
-    notes.add("tendons ignored", [tendon.name or "unnamed" for tendon in spec.tendons])
+    keep_actuated_tendons(spec, notes)
     notes.add("gravity compensation ignored", [body.name for body in spec.bodies if body.gravcomp])
     return bool(loops)
 
@@ -205,9 +160,7 @@ def _strip(spec: Any, folder: Path, warnings: DiagnosticGroups) -> None:
     needed = _keep_massive_meshes(spec, folder, warnings)
     for shape in (*spec.geoms, *spec.sites):
         shape.material = ""
-    for tendon in spec.tendons:
-        tendon.material = ""
-    for kind in (*_UNUSED, "tendons", *_ASSETS):
+    for kind in (*_UNUSED, *_ASSETS):
         for element in list(getattr(spec, kind)):
             spec.delete(element)
     for mesh in list(spec.meshes):
@@ -228,8 +181,13 @@ def _keep_massive_meshes(spec: Any, folder: Path, warnings: DiagnosticGroups) ->
         for geom in [shape for shape in body.geoms if shape.meshname or shape.hfieldname]:
             has_mass = geom.density if isnan(geom.mass) else geom.mass
             mesh = meshes.get(geom.meshname)
+            if geom.meshname and mesh is None:
+                warnings.add(
+                    "shapes omitted, because no <mesh> asset has that name",
+                    [f"{body.name} ({geom.meshname})"],
+                )
             if mesh and from_shapes and has_mass and first_group <= geom.group <= last_group:
-                path = (folder / spec.meshdir / mesh.file).resolve()
+                path = absolute_mesh_path(mesh.file, folder).resolve()
                 if not mesh.file or path.is_file():
                     mesh.file = mesh.file and str(path)
                     needed.add(geom.meshname)

@@ -17,6 +17,7 @@ from decmesh.bodies.robot_import.chain import (
 from decmesh.bodies.robot_import.choice import LEG_JOINTS, floating_base
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.model import ModelBody, ModelJoint, RobotModel
+from decmesh.bodies.robot_import.motors import JointMotors
 
 TILT_DEG = 2.0
 """A smaller tilt of a joint axis is not reported."""
@@ -42,6 +43,8 @@ def import_notes(
             notes.add("massless bodies", [body.name])
     for joint in moving:
         _joint_notes(joint, notes)
+    for joint in (*moving, *(holders or ())):
+        _motor_notes(joint, _motors(model, joint), notes)
     notes.add(
         "the legs' limits differ; the end stops enclose the range that both legs reach",
         [
@@ -92,10 +95,35 @@ def import_warnings(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
                     "the legs differ in the side view and are merged at the first joint's position",
                     [f"{first.name} and {other.name} ({apart_m:.3g} m apart)"],
                 )
+    add_motor_warnings(model, _joints(chain), groups)
     _check_support(model, chain, groups)
     _check_units(chain, groups)
     yield from model.warnings
     yield from groups.lines()
+
+
+def add_motor_warnings(
+    model: RobotModel, joints: Sequence[ModelJoint], groups: DiagnosticGroups
+) -> None:
+    """Add the warnings about the actuators of these joints."""
+    for joint in joints:
+        for statement, details in _motors(model, joint).warnings:
+            groups.add(statement, [f"{joint.name} ({details})"])
+
+
+def _motors(model: RobotModel, joint: ModelJoint) -> JointMotors:
+    return model.motors[[each.name for each in model.joints].index(joint.name)]
+
+
+def _motor_notes(joint: ModelJoint, motors: JointMotors, notes: DiagnosticGroups) -> None:
+    statements = list(motors.notes)
+    if joint.torque_limit_nm is None:
+        cause = (
+            "torque limit cannot be read" if motors.unreadable else "no torque limit in the file"
+        )
+        statements.append((f"{cause}; the default motor of 1000 N m applies", motors.unreadable))
+    for statement, details in statements:
+        notes.add(statement, [f"{joint.name} ({details})" if details else joint.name])
 
 
 def _joints(chain: SagittalChain) -> list[ModelJoint]:
@@ -142,10 +170,6 @@ def _joint_notes(joint: ModelJoint, notes: DiagnosticGroups) -> None:
         if value:
             treatment = f"imported into [board.{table}]" if value > 0.0 else "ignored (negative)"
             notes.add(f"{kind} {treatment}", [f"{joint.name} ({value:.3g} {unit})"])
-    if joint.torque_limit_nm is None:
-        notes.add(
-            "no torque limit in the file; the default motor of 1000 N m applies", [joint.name]
-        )
     tilt_deg = degrees(acos(min(abs(joint.leans), 1.0)))
     if tilt_deg >= TILT_DEG:
         notes.add("tilted axes treated as pitch axes", [f"{joint.name} ({tilt_deg:.0f}°)"])

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
+from decmesh.bodies.robot_import.document import mujoco_place
 from decmesh.bodies.robot_import.error import RobotError
 from decmesh.tabular.columns import Floats
 
@@ -32,8 +33,8 @@ def take_inertia(body: Any, notes: DiagnosticGroups, warnings: DiagnosticGroups)
         tensor = np.array([[xx, xy, xz], [xy, yy, yz], [xz, yz, zz]])
     if not 0.0 <= body.mass < np.inf or not np.isfinite(tensor).all():
         raise RobotError(
-            f"{body.name} has an invalid mass ({body.mass:g} kg) or inertia; expected finite"
-            " values and a mass of at least 0"
+            f"invalid mass ({body.mass:g} kg) or inertia; expected finite values and a mass of at"
+            f" least 0 {mujoco_place(body)}"
         )
     moments, axes = np.linalg.eigh(tensor)
     largest = float(np.abs(moments).max())

@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 
 from decmesh.bodies.robot_import.compiled import CompiledRobot
-from decmesh.bodies.robot_import.diagnostic_groups import NAMES_MAX
+from decmesh.bodies.robot_import.diagnostic_groups import NAMES_MAX, DiagnosticGroups
 from decmesh.bodies.robot_import.error import RobotError
 from decmesh.bodies.robot_import.legs import Limb, ancestors
 from decmesh.bodies.robot_import.source import file_text, parse_document
@@ -24,13 +24,13 @@ SEARCHED_FILES_MAX, SEARCHED_BYTES_MAX = 30, 1 << 20
 def apply_keyframe(robot: CompiledRobot, legs: Sequence[Limb], name: str, folder: Path) -> Floats:
     """Move the upper body in `robot.data`; return the keyframe's `qpos`. Raises `RobotError`."""
     model, data = robot.model, robot.data
-    if name not in robot.keyframes:
-        raise RobotError(_unknown(name, list(robot.keyframes), folder))
-    qpos: Floats = np.array(robot.keyframes[name] or model.qpos0)
-    if len(qpos) != model.nq or not np.isfinite(qpos).all():
+    known = [model.key(number).name for number in range(model.nkey)]
+    if not name or name not in known:
+        raise RobotError(_unknown(name, list(filter(None, known)), folder))
+    qpos: Floats = model.key(name).qpos.copy()
+    if not np.isfinite(qpos).all():
         raise RobotError(
-            f"keyframe {name!r} has {np.isfinite(qpos).sum()} finite values in qpos, but the model"
-            f" needs {model.nq}; correct it, or use --knee-bend"
+            f"keyframe {name!r} has a non-finite value in qpos; correct it, or use --knee-bend"
         )
     lower = {body for leg in legs for body in (*leg.bodies, *ancestors(model, leg.bodies[0]))}
     ends = [*model.jnt_qposadr[1:], model.nq]
@@ -40,6 +40,23 @@ def apply_keyframe(robot: CompiledRobot, legs: Sequence[Limb], name: str, folder
     mujoco.mj_kinematics(model, data)
     mujoco.mj_comPos(model, data)
     return qpos
+
+
+def report_short_keyframe(
+    robot: CompiledRobot, legs: Sequence[Limb], notes: DiagnosticGroups, warnings: DiagnosticGroups
+) -> None:
+    """Name the joints that a `qpos` omits. A body before the robot shifts its values."""
+    model, size = robot.model, robot.key_size
+    in_legs = {joint for leg in legs for joint in leg.hinges}
+    omitted = np.flatnonzero(model.jnt_qposadr >= size).tolist() if size else []
+    (warnings if in_legs.intersection(omitted) else notes).add(
+        f"the keyframe has {size} of {model.nq} values; as in MuJoCo, they apply in the order of"
+        " the bodies, and these joints keep the zero pose",
+        [
+            model.joint(i).name or f"joint of {model.body(model.jnt_bodyid[i]).name}"
+            for i in omitted
+        ],
+    )
 
 
 def _unknown(name: str, known: list[str], folder: Path) -> str:

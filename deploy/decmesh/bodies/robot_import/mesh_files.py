@@ -49,6 +49,15 @@ def read_vertices(address: str, folder: Path) -> Floats:
     return vertices
 
 
+def has_readable_format(address: str, folder: Path) -> bool:
+    """Return whether the mesh, or one of the same name, exists in a supported format."""
+    try:
+        _find(address, folder)
+    except MeshError:
+        return False
+    return True
+
+
 def _find(address: str, folder: Path) -> Path:
     """Return the file, or else one of the same name in another supported format."""
     paths = mesh_paths(address, folder)

@@ -42,7 +42,7 @@ def add_mesh_sites(spec: Any, folder: Path) -> Iterator[tuple[Any, MeshShape]]:
             site.pos, site.quat, site.alt = geom.pos, geom.quat, geom.alt
             if geom.frame is not None:
                 site.set_frame(geom.frame)
-            vertices_m = _mjcf_reader(mesh, folder / spec.meshdir, strip=spec.strippath)
+            vertices_m = _mjcf_reader(mesh, folder)
             collides = bool(geom.contype or geom.conaffinity)
             yield site, MeshShape(mesh.file or mesh.name, collides, vertices_m)
 
@@ -52,9 +52,9 @@ def mesh_name(mesh: Any) -> str:
     return str(mesh.name or Path(mesh.file).stem)
 
 
-def _mjcf_reader(mesh: Any, folder: Path, *, strip: bool) -> Callable[[], Floats]:
+def _mjcf_reader(mesh: Any, folder: Path) -> Callable[[], Floats]:
     """Copy the values, because the mesh is deleted before the model is compiled."""
-    file = Path(mesh.file).name if strip else mesh.file
+    file = mesh.file
     inline, origin, scale, quaternion = (
         np.array(values, float) for values in (mesh.uservert, mesh.refpos, mesh.scale, mesh.refquat)
     )

@@ -16,9 +16,9 @@ from decmesh.bodies.robot_import.contacts import contact_points
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.error import RobotError as RobotError  # noqa: PLC0414 - raised by `read`
 from decmesh.bodies.robot_import.feet import FootShapes, foot_shapes, hull
-from decmesh.bodies.robot_import.keyframes import apply_keyframe
+from decmesh.bodies.robot_import.keyframes import apply_keyframe, report_short_keyframe
 from decmesh.bodies.robot_import.legs import Limb, find_legs
-from decmesh.bodies.robot_import.motors import torque_limits_nm
+from decmesh.bodies.robot_import.motors import JointMotors, joint_motors, reflected
 from decmesh.bodies.robot_import.pitch_axes import SAGITTAL, oblique_hinges, pitch_hinges
 from decmesh.bodies.robot_import.series import SeriesKind, series_hinges
 from decmesh.bodies.robot_import.solids import Geometry, geometry_of
@@ -104,6 +104,8 @@ class RobotModel(NamedTuple):
     """The same bodies and joints in 3D."""
     keyframe: str | None = None
     """The keyframe to stand in. For the upper body of a biped, it replaces the zero pose."""
+    motors: tuple[JointMotors, ...] = ()
+    """The actuators of each joint."""
 
 
 def read(
@@ -119,8 +121,10 @@ def read(
     `forward` and `up` are detected unless given.
     """
     notes, warnings = DiagnosticGroups(), DiagnosticGroups()
-    robot = compile_robot(text, folder, notes, warnings)
-    series = series_hinges(robot.model, robot.data, torque_limits_nm(robot))
+    robot = compile_robot(text, folder, notes, warnings, keyframe)
+    motors = joint_motors(robot, notes)
+    limits_nm = [each.limit_nm for each in motors]
+    series = series_hinges(robot.model, robot.data, limits_nm)
     legs = find_legs(robot.model, robot.data, series)
     frame = find_frame(robot.model, robot.data, legs, forward, up)
     if legs:
@@ -133,8 +137,9 @@ def read(
     qpos = robot.data.qpos
     if keyframe is not None:
         qpos = apply_keyframe(robot, legs or (), keyframe, folder)
+        report_short_keyframe(robot, legs or (), notes, warnings)
     joints = _with_roles(
-        list(_joints(robot, frame, middle, qpos)),
+        list(_joints(robot, frame, middle, qpos, limits_nm)),
         series,
         _leg_pitches(robot, legs or (), frame, warnings),
     )
@@ -149,6 +154,7 @@ def read(
         frame.note,
         geometry_of(robot, frame, feet),
         keyframe,
+        tuple(motors),
     )
 
 
@@ -206,26 +212,28 @@ def _bodies(robot: CompiledRobot, frame: RobotAxes, feet: FootShapes) -> Iterato
 
 
 def _joints(
-    robot: CompiledRobot, frame: RobotAxes, middle: Floats, qpos: Floats
+    robot: CompiledRobot,
+    frame: RobotAxes,
+    middle: Floats,
+    qpos: Floats,
+    limits_nm: Sequence[float | None],
 ) -> Iterator[ModelJoint]:
     model, data = robot.model, robot.data
     has_springs, has_dampers, has_friction = (
         not model.opt.disableflags & getattr(mujoco.mjtDisableBit, f"mjDSBL_{name}").value
         for name in ("SPRING", "DAMPER", "FRICTIONLOSS")
     )
-    for joint, limit_nm in enumerate(torque_limits_nm(robot)):
+    for joint, limit_nm in enumerate(limits_nm):
         kind, at_rad = _KINDS[model.jnt_type[joint]], data.qpos[model.jnt_qposadr[joint]]
         low, high = (model.jnt_range[joint] - at_rad).tolist()
         dof = model.jnt_dofadr[joint]
-        motors = model.actuator_trnid[:, 0] == joint
-        gears = model.actuator_gear[motors, 0] ** 2
         stiffness = float(model.jnt_stiffness[joint]) if has_springs else 0.0
-        damping = float(model.dof_damping[dof] + gears @ model.actuator_damping[motors])
-        armature = float(model.dof_armature[dof] + gears @ model.actuator_armature[motors])
+        damping = float(model.dof_damping[dof]) + reflected(model, joint, model.actuator_damping)
+        armature = float(model.dof_armature[dof]) + reflected(model, joint, model.actuator_armature)
         if not np.isfinite([stiffness, damping, armature, model.dof_frictionloss[dof]]).all():
             raise RobotError(
-                f"{_joint_name(robot, joint)} has a non-finite stiffness, damping, friction or"
-                " armature; correct it in the file"
+                f"{_joint_name(robot, joint)} of body {model.body(model.jnt_bodyid[joint]).name}"
+                " has a non-finite stiffness, damping, friction or armature; correct it in the file"
             )
         yield ModelJoint(
             _joint_name(robot, joint),

@@ -7,7 +7,7 @@ rejected otherwise.
 from xml.etree.ElementTree import Element
 
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
-from decmesh.bodies.robot_import.error import RobotError
+from decmesh.bodies.robot_import.places import error_at
 
 IGNORED = "options that MuJoCo has removed and that do not affect the body are ignored"
 REWRITTEN = "options that MuJoCo has removed are replaced by their equivalents"
@@ -59,8 +59,8 @@ UNSUPPORTED = {
 def update_removed_options(root: Element, notes: DiagnosticGroups) -> None:
     """Make a model for an earlier MuJoCo readable by the current one. Raises `RobotError`."""
     for path, problem in UNSUPPORTED.items():
-        if root.find(path) is not None:
-            raise RobotError(problem)
+        if (element := root.find(path)) is not None:
+            raise error_at(element, problem)
     for path, names in UNUSED_ATTRIBUTES.items():
         for element in root.findall(path):
             found = [name for name in names if element.attrib.pop(name, None) is not None]
@@ -105,5 +105,7 @@ def _take(root: Element, tag: str, name: str, choices: tuple[str, ...]) -> str |
     value = None
     for section in root.findall(f"{tag}[@{name}]"):
         if (value := section.attrib.pop(name)) not in choices:
-            raise RobotError(f"invalid {tag} {name} {value:.40}; use one of {', '.join(choices)}")
+            raise error_at(
+                section, f"invalid {tag} {name} {value:.40}; use one of {', '.join(choices)}"
+            )
     return value

@@ -3,18 +3,19 @@
 MuJoCo would fill a link without <inertial> with water, and would open every mesh.
 """
 
-from collections import Counter
 from collections.abc import Iterator
 from math import isfinite
 from xml.etree.ElementTree import Element, SubElement, tostring
 
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.error import RobotError
+from decmesh.bodies.robot_import.places import error_at
 
 CLOSED_CHAINS = "closed kinematic chains cannot be represented; their constraints are ignored"
 COUPLED = "joint couplings (mimic, equality) cannot be represented and are ignored"
 PARTS_MAX = 2000
 _PRIMITIVES = ("box", "sphere", "cylinder", "capsule")
+_WITHOUT_EFFECT = ("discardvisual", "fusestatic", "texturedir")
 _MOMENTS = ("ixx", "iyy", "izz", "ixy", "ixz", "iyz")
 _NUMBERS = {
     "origin": {"xyz": 3, "rpy": 3},
@@ -44,6 +45,15 @@ def simplify(robot: Element, notes: DiagnosticGroups, warnings: DiagnosticGroups
     """Simplify the tree in place; return whether it had closed chains. Raises `RobotError`."""
     loops = list(_loops(robot))
     warnings.add(CLOSED_CHAINS, loops)
+    notes.add(
+        "settings in <mujoco> ignored, as in ROS",
+        [
+            f"{part.tag} {key}"
+            for part in robot.findall("mujoco//*")
+            for key in part.attrib
+            if key not in _WITHOUT_EFFECT
+        ],
+    )
     robot[:] = [part for part in robot if part.tag in ("link", "joint")]
     if robot.find("link") is None:
         raise RobotError("the URDF has no <link>")
@@ -123,19 +133,27 @@ def _check_tree(robot: Element) -> None:
     if len(robot) > PARTS_MAX:
         raise RobotError(f"{len(robot)} links and joints exceed the limit of {PARTS_MAX}")
     for kind in ("link", "joint"):
-        for name, count in Counter(element.get("name") for element in robot.findall(kind)).items():
-            if count > 1:
-                raise RobotError(f"{count} {kind}s are named {name}; names must be unique")
-    links, children = {link.get("name") for link in robot.findall("link")}, set()
+        names = set()
+        for element in robot.findall(kind):
+            if (name := element.get("name")) in names:
+                raise error_at(element, f"2 {kind}s are named {name}; names must be unique")
+            names.add(name)
+    links, parents = {link.get("name") for link in robot.findall("link")}, {}
     for joint in robot.findall("joint"):
+        label, ends = f"joint {joint.get('name')}", []
         for role in ("parent", "child"):
             end = joint.find(role)
-            name = None if end is None else end.get("link")
-            if name not in links:
-                raise RobotError(f"joint {joint.get('name')}: {role} link {name} does not exist")
-        children.add(name)
-    if children == links or len(children) < len(robot.findall("joint")):
-        raise RobotError("the joints form a closed chain; remove one, since a URDF must be a tree")
+            ends.append(None if end is None else end.get("link"))
+            if ends[-1] not in links:
+                raise error_at(joint, f"{label}: {role} link {ends[-1]} does not exist")
+        above, child = ends
+        while above != child and above in parents:
+            above = parents[above]
+        if above == child or child in parents:
+            raise error_at(
+                joint, f"{label} forms a closed chain; remove a joint, since a URDF must be a tree"
+            )
+        parents[child] = ends[0]
 
 
 def _rename_massive_world(robot: Element) -> None:
@@ -150,7 +168,9 @@ def _simplify_link(link: Element, warnings: DiagnosticGroups) -> None:
     name, inertials = link.get("name", ""), link.findall("inertial")
     for inertial in inertials:
         if inertial.find("mass[@value]") is None:
-            raise RobotError(f'link {name}: <inertial> has no mass; add <mass value="..."/>')
+            raise error_at(
+                inertial, f'link {name}: <inertial> has no mass; add <mass value="..."/>'
+            )
         inertia = inertial.find("inertia")
         if inertia is None:
             warnings.add("links without <inertia> are point masses", [name])
@@ -209,8 +229,9 @@ def _check_numbers(tree: Element, part: Element) -> None:
                 values = [min(max(value, -1e16), 1e16) for value in values]
             if len(values) != count or not all(map(isfinite, values)):
                 expected = "a number" if count == 1 else f"{count} numbers separated by spaces"
-                raise RobotError(
+                raise error_at(
+                    element,
                     f"{part.tag} {part.get('name')}: invalid <{element.tag} {key}={text!r}>;"
-                    f" expected {expected}, with a decimal point"
+                    f" expected {expected}, with a decimal point",
                 )
             element.set(key, " ".join(map(repr, values)))

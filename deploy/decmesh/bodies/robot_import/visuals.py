@@ -7,15 +7,20 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
-from xml.etree.ElementTree import Element, tostring
+from xml.etree.ElementTree import Element
 
 import numpy as np
 
-from decmesh.bodies.robot_import.compiled import CompiledRobot, quiet_mujoco
+from decmesh.bodies.robot_import.compiled import CompiledRobot
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
-from decmesh.bodies.robot_import.error import RobotError
+from decmesh.bodies.robot_import.document import (
+    load_document,
+    mujoco_spec,
+    quiet_mujoco,
+    remove_deformables,
+)
 from decmesh.bodies.robot_import.packages import mesh_paths
-from decmesh.bodies.robot_import.removed_options import update_removed_options
+from decmesh.bodies.robot_import.places import error_at
 from decmesh.bodies.robot_import.source import parse_document
 from decmesh.bodies.shapes import Shape
 from plant_server.body.mujoco_library import mujoco
@@ -24,6 +29,7 @@ MESH_SUFFIXES = (".stl", ".STL", ".obj", ".OBJ")
 """The formats that MuJoCo reads. For any other mesh, a file of the same name in one is used."""
 PRIMITIVES = ("box", "capsule", "cylinder", "ellipsoid", "sphere")
 HIDDEN_FROM_GROUP = 3
+_SECTIONS = ("compiler", "default", "asset", "worldbody")
 
 
 def visual_shapes(text: str, folder: Path, robot: CompiledRobot) -> tuple[list[Shape], list[str]]:
@@ -32,18 +38,28 @@ def visual_shapes(text: str, folder: Path, robot: CompiledRobot) -> tuple[list[S
     Raises `RobotError`.
     """
     root, missing = parse_document(text, folder), list[str]()
-    with quiet_mujoco():
-        if root.tag == "robot":
-            spec = _urdf_spec(root, folder, robot, missing)
-        else:
-            spec = _mjcf_spec(root, folder, missing)
-        spec.compiler.fusestatic = spec.compiler.discardvisual = False
-        spec.compiler.boundmass = spec.compiler.boundinertia = 1e-6
-        spec.compiler.balanceinertia = True
-        model = spec.compile()
-        data = mujoco.MjData(model)
-        mujoco.mj_kinematics(model, data)
-    return list(_shapes(model, data, robot)), sorted(set(missing))
+    if root.tag == "robot":
+        with quiet_mujoco():
+            shapes = _compiled_shapes(_urdf_spec(root, folder, robot, missing), robot)
+    else:
+        document = load_document(root, folder, DiagnosticGroups())
+        for tree in document.trees:
+            remove_deformables(tree)
+            tree[:] = [part for part in tree if tree.tag == "robot" or part.tag in _SECTIONS]
+        with mujoco_spec(document) as spec:
+            _keep_visible(spec, folder, missing)
+            shapes = _compiled_shapes(spec, robot)
+    return shapes, sorted(set(missing))
+
+
+def _compiled_shapes(spec: Any, robot: CompiledRobot) -> list[Shape]:
+    spec.compiler.fusestatic = spec.compiler.discardvisual = False
+    spec.compiler.boundmass = spec.compiler.boundinertia = 1e-6
+    spec.compiler.balanceinertia = True
+    model = spec.compile()
+    data = mujoco.MjData(model)
+    mujoco.mj_kinematics(model, data)
+    return list(_shapes(model, data, robot))
 
 
 def _mesh_file(name: str, folder: Path) -> Path | None:
@@ -72,15 +88,12 @@ def _add_mesh(spec: Any, name: str, file: Path) -> Any:
     return spec.add_mesh(name=name, file=str(file.resolve()), inertia=shell)
 
 
-def _mjcf_spec(root: Element, folder: Path, missing: list[str]) -> Any:
-    """Return the file's bodies and shapes, without whatever needs another file or a collision."""
-    update_removed_options(root, DiagnosticGroups())
-    root[:] = [part for part in root if part.tag in ("compiler", "default", "asset", "worldbody")]
-    spec = mujoco.MjSpec.from_string(tostring(root, encoding="unicode"))
+def _keep_visible(spec: Any, folder: Path, missing: list[str]) -> None:
+    """Keep the bodies and shapes, without whatever needs another file or a collision."""
     lost = set()
     for mesh in [mesh for mesh in spec.meshes if mesh.file]:
         mesh.name = mesh.name or Path(mesh.file).stem
-        if file := _mesh_file(mesh.file, folder / spec.meshdir):
+        if file := _mesh_file(mesh.file, folder):
             mesh.file, mesh.inertia = str(file), mujoco.mjtMeshInertia.mjMESH_INERTIA_SHELL
         else:
             missing.append(mesh.file)
@@ -94,8 +107,6 @@ def _mjcf_spec(root: Element, folder: Path, missing: list[str]) -> Any:
             spec.delete(geom)
     for element in (*spec.materials, *spec.textures, *spec.hfields, *spec.skins):
         spec.delete(element)
-    spec.strippath = False
-    return spec
 
 
 def _urdf_spec(root: Element, folder: Path, robot: CompiledRobot, missing: list[str]) -> Any:
@@ -149,7 +160,9 @@ def _numbers(element: Element | None, key: str, default: str) -> Any:
         values = np.array(text.split(), float)
         if len(values) == count and np.isfinite(values).all():
             return values
-    raise RobotError(f"{key}={text!r} of a shape is invalid; expected {count} finite numbers")
+    raise error_at(
+        element, f"{key}={text!r} of a shape is invalid; expected {count} finite numbers"
+    )
 
 
 def _shapes(model: Any, data: Any, robot: CompiledRobot) -> Iterator[Shape]:

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from xml.etree.ElementTree import Element
 
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
-from decmesh.bodies.robot_import.error import RobotError
+from decmesh.bodies.robot_import.places import error_at
 
 _EXPRESSION = re.compile(r"\$\{|\$\((?:arg|eval)\s")
 _DEFINITIONS = ("macro", "property", "arg")
@@ -19,10 +19,11 @@ _WITHOUT_DYNAMICS = ("visual", "material", "gazebo", "transmission", "ros2_contr
 
 def reject_unexpanded(root: Element) -> None:
     """Raise `RobotError` if the document needs xacro."""
-    if cause := next(_needs(root), None):
-        raise RobotError(
+    for element, cause in _needs(root):
+        raise error_at(
+            element,
             f"the file uses xacro ({cause}); delete that if it is a leftover, or expand the file"
-            " with --xacro if you trust it, since xacro evaluates expressions"
+            " with --xacro if you trust it, since xacro evaluates expressions",
         )
 
 
@@ -42,7 +43,7 @@ def report_leftovers(root: Element, notes: DiagnosticGroups, warnings: Diagnosti
             notes.add("xacro elements ignored, as in ROS", [label])
 
 
-def _needs(root: Element) -> Iterator[str]:
+def _needs(root: Element) -> Iterator[tuple[Element, str]]:
     """Yield the elements and expressions without which the robot would be incomplete."""
     commands, relevant = _commands(root), list(_relevant(root))
     used = {element: commands[element] for element in relevant if element in commands}
@@ -55,14 +56,14 @@ def _needs(root: Element) -> Iterator[str]:
         else:
             has_effect = has_macros and command not in (*_DEFINITIONS, "include")
         if has_effect or not is_whole:
-            yield f"<{element.tag}>"
+            yield element, f"<{element.tag}>"
     for part in root:
         if part.tag in macros:  # Early versions of xacro called macros without a prefix.
-            yield f"<{part.tag}>"
+            yield part, f"<{part.tag}>"
         if root.tag == "mujoco" or part.tag in ("link", "joint"):
             for element in (part, *_relevant(part)):
                 values = (value for key, value in element.items() if key != "filename")
-                yield from filter(_EXPRESSION.search, values)
+                yield from ((element, value) for value in values if _EXPRESSION.search(value))
 
 
 def _commands(root: Element) -> dict[Element, str]:

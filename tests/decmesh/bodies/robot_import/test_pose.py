@@ -65,7 +65,7 @@ def test_the_source_balances_in_the_pose_with_the_arms_of_the_keyframe():
         (mjcf().replace('gear="50"', 'gear="10"'), None, 60, "60, knee_b .* 20 N m"),
         (mjcf().replace("-0.9 0.6", "-0.05 0.6"), None, 90, "90, .* ankle_b"),
         (keyed(qpos(0, 0, 2.1, 0)), "crouch", None, "crouch.* knee_b 5.7°"),
-        (keyed([0, 0]), "crouch", None, "crouch.* 2 .* 21"),
+        (keyed([0] * 22), "crouch", None, "crouch.* 21.* 22"),
         (keyed(qpos(0, 0, 0, 0)), "home", None, "home.* crouch"),
     ],
     ids=["stop", "torque", "balance", "key-stop", "key-length", "key-name"],

@@ -8,7 +8,7 @@ import numpy as np
 
 from decmesh.bodies.holder_damping import Damping
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
-from decmesh.bodies.robot_import.diagnostics import TILT_DEG
+from decmesh.bodies.robot_import.diagnostics import TILT_DEG, add_motor_warnings
 from decmesh.bodies.robot_import.model import ModelJoint, RobotModel
 from decmesh.bodies.robot_import.solids import Solid
 from decmesh.bodies.robot_import.two_legs.joints import Legs, leg_of
@@ -113,6 +113,7 @@ def leg_warnings(model: RobotModel, legs: Legs, body: PosedBiped, sole: FootSpec
             and leg_of(model, joint) is not None
         ],
     )
+    add_motor_warnings(model, legs.holders, groups)
     yield from groups.lines()
     if (width_m := sole_width_m(body, sole)) < NARROW_SHARE * (sole.ahead_m + sole.behind_m):
         yield f"the soles are only {width_m:g} m wide, so a foot rolls easily; check sole_width_m"

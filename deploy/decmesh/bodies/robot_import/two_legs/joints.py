@@ -132,7 +132,7 @@ def _check_pose(left: Sequence[ModelJoint], right: Sequence[ModelJoint]) -> None
     if unpowered := [joint for joint in (*left, *right) if joint.torque_limit_nm == 0.0]:
         raise RobotError(
             f"the file has no motor for {_listed(unpowered)}, but each pitch joint of two legs"
-            f" needs one; add an actuator or effort, or {TO_PLANAR}"
+            f" needs one; add an effort or an actuator that is not disabled, or {TO_PLANAR}"
         )
 
 
