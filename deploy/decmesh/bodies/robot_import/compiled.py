@@ -160,6 +160,8 @@ def _strip(spec: Any, folder: Path, warnings: DiagnosticGroups) -> None:
     needed = _keep_massive_meshes(spec, folder, warnings)
     for shape in (*spec.geoms, *spec.sites):
         shape.material = ""
+    for light in spec.lights:
+        light.texture = ""
     for kind in (*_UNUSED, *_ASSETS):
         for element in list(getattr(spec, kind)):
             spec.delete(element)

@@ -138,7 +138,8 @@ def _check_tree(robot: Element) -> None:
             if (name := element.get("name")) in names:
                 raise error_at(element, f"2 {kind}s are named {name}; names must be unique")
             names.add(name)
-    links, parents = {link.get("name") for link in robot.findall("link")}, {}
+    links = {link.get("name") for link in robot.findall("link")}
+    parents: dict[str | None, str | None] = {}
     for joint in robot.findall("joint"):
         label, ends = f"joint {joint.get('name')}", []
         for role in ("parent", "child"):

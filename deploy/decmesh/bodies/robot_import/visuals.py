@@ -101,6 +101,8 @@ def _keep_visible(spec: Any, folder: Path, missing: list[str]) -> None:
             spec.delete(mesh)
     for shape in (*spec.geoms, *spec.sites):
         shape.material = ""
+    for light in spec.lights:
+        light.texture = ""
     for geom in list(spec.geoms):
         geom.contype = geom.conaffinity = 0
         if geom.meshname in lost or geom.hfieldname:

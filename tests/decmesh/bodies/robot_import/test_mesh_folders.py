@@ -93,3 +93,10 @@ def test_a_urdf_has_the_mesh_folder_of_its_mujoco_element(options, address, plac
 def test_a_mesh_without_an_asset_is_named():
     text = f"<mujoco>{BODY}</mujoco>".replace("<joint", '<geom size="1"/><joint')
     assert "part (foot)" in read(text).warnings[0]
+
+
+def test_the_texture_of_a_light_is_not_needed(tmp_path):
+    write_mesh(tmp_path / "foot.obj")
+    assets = '<asset><mesh file="foot.obj"/><texture name="sky" file="gone.png"/></asset>'
+    text = f"<mujoco>{assets}{BODY}</mujoco>".replace("<joint", '<light texture="sky"/><joint')
+    assert sizes_m(text, tmp_path) == {0.1}
