@@ -26,8 +26,12 @@ EARLIER_HEADERS = (
     "c5606e04b398ff96f3454d2f2b677ac7aa330721b79dcbd60fab173e364e26e2",
     "12f51d3884c11be5a4b73fedcaa1857a78c2ec234ab32cd4b6e6c1b2d425ebb0",
     "3cb3c823c449e4335d4a3d5a187384567eff98adaec02640865c0bc57162715a",
+    "d463c363d05aeff32540908fcee18f3faba7a046863513bf2b1e45b90441bf86",
 )
-"""Hashes of earlier versions of `HEADERS`, of which existing projects have copies."""
+"""Hashes of earlier versions of `HEADERS`, of which existing projects have copies.
+
+After any edit of a released header, even of a comment, add its former hash.
+"""
 PORT_SOURCES = (SUPPORT / "port/main.c", SUPPORT / "port/startup.c")
 CXX_RUNTIME = SUPPORT / "port/runtime.cpp"
 SERVO_ADAPTER = SUPPORT / "port/servo_adapter.c"
