@@ -18,13 +18,8 @@ from decmesh.scenario.messages.key_suggestions import unknown_key
 from decmesh.scenario.messages.replaced_lists import dropped_board_notes
 from decmesh.scenario.messages.stimulus_notes import stimulus_notes
 from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
-from decmesh.scenario.reading import (
-    SCENARIOS,
-    WrittenScenario,
-    read_layers,
-    read_scenario,
-    resolve_paths,
-)
+from decmesh.scenario.reading import SCENARIOS, WrittenScenario, read_layers, read_scenario
+from decmesh.scenario.saved_paths import with_saved_paths
 from decmesh.scenario.settings import KeyPathError, joints_of, put
 from decmesh.scenario.user_code.class_objects import replace_classes, require_importable
 from decmesh.scenario.user_code.precedence import precedence_notes
@@ -179,8 +174,9 @@ class EditableScenario:
             )
         tables = deepcopy(self.tables)
         require_importable(replace_classes(tables), "saved in a scenario file")
-        if file.parent.resolve() != Path.cwd():
-            resolve_paths(tables, Path())  # In the file, they would start at its own folder.
+        tables, notes = with_saved_paths(tables, file.parent)
+        for note in notes:
+            warn_at_call(note)
         with atomic_text(file.resolve()) as output:
             output.write(scenario_text(tables, base, file.parent, by_joint=True))
         return file

@@ -173,9 +173,34 @@ def test_a_removed_key_is_saved_as_a_list():
 def test_saving_keeps_the_type_of_a_parameter_and_the_target_of_a_path():
     scenario = decmesh.Scenario(write("a/a.toml", "[board.hip.params]\ngain = 1"))
     scenario["board.hip.params.gain"] = 1.0
-    scenario["board.hip.source"] = "x.c"
+    scenario["board.hip.source"] = write("x.c", "", "")
     hip = tree_of(str(scenario.save("a/b.toml")))["board"][2]
     assert (repr(hip["params"]["gain"]), hip["source"]) == ("1.0", str(Path("x.c").resolve()))
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "expected"),
+    [
+        ("source", "x.c", "{}"),
+        ("include_dirs", ["x.c"], "['{}']"),
+        ("mcu.elf", "x.c", "{}"),
+        ("command", ["{python}", "{here}/x.c"], "'{}']"),
+        ("controller", "x.c:law", "{}:law"),
+    ],
+)
+@pytest.mark.parametrize("files", [[], ["x.c"], ["out/x.c"], ["x.c", "out/x.c"]])
+def test_a_saved_path_starts_at_the_file_unless_it_would_lose_its_target(
+    key, value, expected, files
+):
+    Path("out").mkdir()
+    for name in files:
+        write(name, "", "")
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        saved = decmesh.Scenario("paper", {f"board.hip.{key}": value}).save("out/my.toml")
+    assert [warning.filename for warning in caught] == [__file__] * (len(files) == 2)
+    target = write(files[-1] if files else "out/x.c", "", "")
+    assert expected.format(Path(target).resolve()) in str(tree_of(str(saved))["board"][2])
 
 
 def test_a_list_names_the_boards_that_it_drops():
