@@ -153,6 +153,8 @@ class Actuator:
             or (is_affine and any(self._gainprm[1:3])),
             "constant force": self._bias == _BIAS.mjBIAS_AFFINE and self._biasprm[0],
             "nonlinear damping": model.actuator_dampingpoly[number].any(),
+            "range that is NaN": any(map(isnan, model.actuator_forcerange[number]))
+            or any(isnan(end) for i in self._controls for end in self._control(i)),
             "control range that is switched off": any(
                 model.actuator_ctrlrange[i].any() and self._control(i) == UNBOUNDED
                 for i in self._controls

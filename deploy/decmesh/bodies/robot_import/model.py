@@ -233,7 +233,7 @@ def _joints(
         if not np.isfinite([stiffness, damping, armature, model.dof_frictionloss[dof]]).all():
             raise RobotError(
                 f"{_joint_name(robot, joint)} of body {model.body(model.jnt_bodyid[joint]).name}"
-                " has a non-finite stiffness, damping, friction or armature; correct it in the file"
+                " has a non-finite stiffness, damping, friction, armature or gear; correct it"
             )
         yield ModelJoint(
             _joint_name(robot, joint),

@@ -53,12 +53,15 @@ def joint_motors(robot: CompiledRobot, notes: DiagnosticGroups) -> list[JointMot
     model, data = robot.model, robot.data
     actuators = [Actuator(model, data, number) for number in range(model.nactuator)]
     arms = _moment_arms(model, data)
+    is_free = model.jnt_type == mujoco.mjtJoint.mjJNT_FREE.value
     for actuator in actuators:
         name = model.actuator(actuator.number).name or _target(model, actuator.number)
         if actuator.is_disabled:
             notes.add(DISABLED, [name])
-        elif not arms[actuator.number].any():
-            notes.add("actuators that turn no joint in the zero pose are ignored", [name])
+        elif not arms[actuator.number, ~is_free].any():
+            notes.add(
+                "actuators that move no joint of the body in the zero pose are ignored", [name]
+            )
     is_hinge = model.jnt_type == mujoco.mjtJoint.mjJNT_HINGE.value
     has_motors = arms[:, is_hinge].any() or np.isin(model.actuator_trntype, ON_JOINTS).any()
     motors = []

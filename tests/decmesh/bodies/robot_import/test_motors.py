@@ -142,6 +142,7 @@ def with_knees(actuator, sections=""):
 
 
 PLUGIN = '<extension><plugin plugin="mujoco.pid"/></extension>'
+JET = '<freejoint/><site name="jet"/>'
 MOTOR = '<motor @ ctrlrange="-30 30"/>'
 
 
@@ -166,7 +167,13 @@ MOTOR = '<motor @ ctrlrange="-30 30"/>'
             "disables.*knee_a",
         ),
         (with_knees(MOTOR + '<motor tendon="gone"/>'), 60, "cannot be read.*on gone"),
-        (with_knees(MOTOR + '<adhesion body="toe_a" ctrlrange="0 1"/>'), 60, "turn no joint"),
+        (with_knees(MOTOR + '<adhesion body="toe_a" ctrlrange="0 1"/>'), 60, "move no joint"),
+        (
+            with_knees(MOTOR + '<motor site="jet"/>').replace("<freejoint/>", JET),
+            60,
+            "move no joint",
+        ),
+        (with_knees('<motor @ ctrlrange="nan 1" ctrllimited="true"/>'), None, "NaN"),
     ],
     ids=lambda value: str(value)[:12],
 )
