@@ -1,4 +1,4 @@
-// Sphinx's default weights, with a bonus for a title that contains the query.
+// Sphinx's default weights, with a bonus for a guide and for a title that contains the query.
 var Scorer = {
   objNameMatch: 11,
   objPartialMatch: 6,
@@ -8,8 +8,9 @@ var Scorer = {
   partialTitle: 7,
   term: 5,
   partialTerm: 2,
-  score([, title, , , score]) {
+  score([page, title, , , score]) {
     const query = new URLSearchParams(location.search).get("q").trim().toLowerCase();
-    return title.toLowerCase().includes(query) ? score + 10 : score;
+    const isGuide = /^deploy\/docs\/[a-z-]+$/.test(page);
+    return score + (isGuide ? 3 : 0) + (title.toLowerCase().includes(query) ? 10 : 0);
   },
 };
