@@ -86,7 +86,7 @@ def _empty_environment(path: Path) -> Path:
 
 
 def test_the_manual_example_prints_its_documented_output(installed: Path, tmp_path: Path) -> None:
-    code_blocks = blocks(CHAPTERS / "reference/python.md")
+    code_blocks = blocks(CHAPTERS / "view.md")
     ((index, program),) = [
         (i, block) for i, block in enumerate(code_blocks) if block.file == "push.py"
     ]

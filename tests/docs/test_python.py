@@ -1,8 +1,9 @@
-"""The examples of the Python chapter and its notebook run and print the documented output."""
+"""The examples on views, studies and Python, and the notebook, print the documented output."""
 
 import ast
 import json
 import re
+import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -10,11 +11,12 @@ from unittest.mock import patch
 
 import pytest
 
-from tests.docs.documents import CHAPTERS, Block, blocks, text_of
+from tests.docs.documents import CHAPTERS, Block, blocks, session, text_of
+from tests.docs.shell import INSTALLATION, check, run_blocks
 
 pytestmark = pytest.mark.slow
 
-CHAPTER = CHAPTERS / "reference/python.md"
+GUIDE, CHAPTER = CHAPTERS / "view.md", CHAPTERS / "reference/python.md"
 NOTEBOOK = CHAPTERS / "push.ipynb"
 ENVIRONMENT = "gymnasium.Env"
 
@@ -27,19 +29,33 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def programs() -> Iterator[tuple[Block, str]]:
-    """Yield each Python block of the chapter with its documented output."""
-    all_blocks = blocks(CHAPTER)
+    """Yield each Python block of the guide and the reference with its documented output."""
+    all_blocks = [*blocks(GUIDE), *blocks(CHAPTER)]
     for block, after in zip(all_blocks, [*all_blocks[1:], Block("", "", None)], strict=True):
         if block.kind == "python":
             yield block, after.text if after.kind == "text" else ""
 
 
-def test_examples_print_the_documented_output(capsys: pytest.CaptureFixture[str]) -> None:
+def test_commands_of_the_guide_print_the_documented_output(folder: Path) -> None:
+    steps = [INSTALLATION, Block("bash", "exec 2>&1\n", None)]  # A terminal shows both streams.
+    for block in blocks(GUIDE):
+        steps += session(block) if block.kind == "console" else [block] * (block.kind == "bash")
+    check(steps, run_blocks(steps, folder))
+    assert (folder / "after.toml").is_file()
+    assert (folder / "after" / "ticks.csv").is_file()
+
+
+def test_examples_print_the_documented_output(
+    capsys: pytest.CaptureFixture[str], folder: Path
+) -> None:
     names: dict[str, Any] = {}
     for block, expected in programs():
         if ENVIRONMENT not in block.text:
             exec(block.text, names)  # noqa: S102 - trusted code from the manual
             assert re.fullmatch(re.escape(expected).replace("…", ".*"), capsys.readouterr().out)
+    saved = tomllib.loads(text_of(folder / "stiffer.toml"))
+    assert saved.keys() == {"extends", "format", "run", "board"}
+    assert saved["board"] == {"hip": {"servo": {"kp_nm_rad": pytest.approx(1.2 * 73.57)}}}
 
 
 def test_example_environment_passes_the_gymnasium_checker() -> None:
