@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 ASSIGNMENT = "\0=\0"
 """Keeps a key on one line with its value. The cells contain no control characters."""
 COLUMN_GAP = 2
-CELL_WIDTH_MIN = 16
+CELL_WIDTH_MIN = 20
 """Runs that would get narrower columns continue in another block."""
 
 

@@ -286,8 +286,10 @@ def status_view(status: RobotStatus, tick_s: float) -> RobotView:
 
 
 def _foot(status: RobotStatus, support: SupportStatus) -> FootView | None:
+    if status.sole is not None:
+        return fixed_foot_view(status.sole, support.tilt_rad, support.translation_m)
     if (foot := status.foot) is None:
-        return status.sole and fixed_foot_view(status.sole, support.tilt_rad, support.translation_m)
+        return None
     return foot_view(
         FootSpec(foot.ahead_m, foot.behind_m),
         FootState._make(getattr(foot, name) for name in FootState._fields),
