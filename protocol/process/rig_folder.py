@@ -25,7 +25,7 @@ from pathlib import Path
 from typing import IO, Any
 
 from protocol.process.xdg import xdg_folder
-from protocol.robot.scenario import Scenario, canonical
+from protocol.robot.scenario import Scenario, canonical, for_boards
 from protocol.wire.wiring import Rig
 
 USER = "decmesh"
@@ -115,7 +115,7 @@ def shared_scenario(scenario: Scenario, *, by_hand: bool) -> Iterator[dict[str, 
     try:
         file = folder.absolute() / "scenario.json"
         file.touch(mode=0o600)
-        file.write_bytes(canonical(scenario))
+        file.write_bytes(canonical(for_boards(scenario)))
         entry = {"board_options": ["--scenario", str(file)], "by_hand": by_hand}
         with suppress(FileNotFoundError):  # The working directory may have been deleted.
             entry["directory"] = str(Path.cwd())

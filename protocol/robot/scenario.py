@@ -351,6 +351,12 @@ def canonical(scenario: Scenario) -> bytes:
     return canonical_json(to_tables(scenario))
 
 
+def for_boards(scenario: Scenario) -> Scenario:
+    """Omit the keys that only the plant and the analysis use, and that a board of 0.5.0 rejects."""
+    rig = structs.replace(scenario.rig, overridden_controllers=(), leg_rules_origin="default")
+    return scenario if rig == scenario.rig else structs.replace(scenario, rig=rig)
+
+
 def digest_input(scenario: Scenario) -> bytes:
     """Return the input of the digest: the canonical JSON without `rig` and `leg_rules`."""
     tables = to_tables(scenario)

@@ -38,7 +38,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.process.os_errors import DESCRIPTORS_MIN, allow_descriptors
 from protocol.process.stop_signals import STOP_SIGNALS
 from protocol.process.streams import child_environment
-from protocol.robot.scenario import Scenario, canonical
+from protocol.robot.scenario import Scenario, canonical, for_boards
 from protocol.wire.wiring import RUNTIME_THREADS, rig_of
 
 PLANT_REACTION_TIMEOUT_S = 0.5
@@ -54,6 +54,8 @@ STOP_CODES = {ExitCode.OK, *(-each for each in _STOPPING), *(128 + each for each
 """The exit codes of a process that was stopped on purpose, directly or below a shell."""
 SPOOL = "run.spool"
 SCENARIO = "scenario.json"
+BOARD_SCENARIO = "board-scenario.json"
+"""The scenario for external programs, if `for_boards` changes it."""
 PLANT, TWIN = "plant", "twin"
 
 
@@ -104,6 +106,8 @@ class Processes:
         self._hosts = hosts
         """The network namespaces in which to start the processes, if any."""
         self._gdb = gdb
+        has_copy = scenario.rig.commands and for_boards(scenario) != scenario
+        self._board_scenario = self.folder / (BOARD_SCENARIO if has_copy else SCENARIO)
         self._spool = self.folder / SPOOL if spool is None else spool.absolute()
         self._boards = [] if twin or by_hand else scenario.joints
         self._lead = TWIN if twin else PLANT
@@ -122,6 +126,8 @@ class Processes:
         self._check_certificates()
         with writing(self.folder), atomic_file(self.folder / SCENARIO) as file:
             file.write(canonical(self.scenario))
+            if self._board_scenario.name == BOARD_SCENARIO:
+                self._board_scenario.write_bytes(canonical(for_boards(self.scenario)))
             if self._spool != self.folder / SPOOL:
                 (self.folder / SPOOL).symlink_to(self._spool)
         module = "decmesh.launch.twin_process" if self._lead == TWIN else "plant_server"
@@ -205,7 +211,7 @@ class Processes:
     def _command(self, joint: str) -> list[str]:
         """Return the command that starts the board of a joint. Raises `RunFailedError`."""
         try:
-            command = board_command(self.scenario, joint, file=self.folder / SCENARIO)
+            command = board_command(self.scenario, joint, file=self._board_scenario)
         except NoProgramError as error:
             raise RunFailedError(ExitCode.BAD_INPUT, str(error)) from error
         if priority.FLAG in self.plant_options and joint not in self.scenario.rig.commands:
