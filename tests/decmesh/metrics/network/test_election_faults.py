@@ -168,7 +168,8 @@ def test_a_silent_link_is_named_once_for_both_directions():
         SilentLink("knee-hip", "knee", "hip", 0.25, 0.84, recovered=True),
         SilentLink("knee-hip", "hip", "knee", 0.251, 0.85, recovered=True),
     ]
-    punctual = SimpleNamespace(**dict.fromkeys(("due_s", "skipped", "late"), np.zeros(1, bool)))
+    columns = dict.fromkeys(("due_s", "skipped", "late"), np.zeros(1, bool))
+    punctual = SimpleNamespace(**columns, seen_tick=np.zeros(1, int))
     times = SimpleNamespace(silent_links=silent, boards=[punctual] * 3)
     text = election_failures(unmodelled, result.epochs, None, times).text
     assert text == "caused by the silent link knee-hip (0.25 s to 0.85 s)"
