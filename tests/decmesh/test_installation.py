@@ -112,6 +112,10 @@ def test_the_help_names_the_installed_manual(installed: Path, tmp_path: Path) ->
     assert index == site_packages / "deploy" / "docs" / "README.md"
     for page in CHAPTERS.rglob("*.md"):
         assert (index.parent / page.relative_to(CHAPTERS)).is_file()
+    for name in ("README.md", "examples/small.urdf"):
+        assert (site_packages / "deploy" / name).is_file()
+    for name in ("README.md", "CHANGELOG.md"):
+        assert (installed.parent / "share" / "doc" / "decmesh" / name).is_file()
 
 
 @pytest.mark.skipif(shutil.which(COMPILER[0]) is None, reason="there is no C compiler")

@@ -16,7 +16,7 @@ from tests.docs.shell import INSTALLATION, check, check_session, run_blocks
 pytestmark = [pytest.mark.slow, pytest.mark.processes]
 
 START = CHAPTERS / "start.md"
-URDF = Path("tests", "docs", "small.urdf")
+URDF = Path("deploy", "examples", "small.urdf")
 INSTALLED = Block("bash", f'decmesh() {{ "{sys.executable}" -m decmesh "$@"; }}\n', None)
 """Replaces the clone for steps that start no robot in processes, and so need no private ports."""
 
