@@ -123,6 +123,8 @@ def _failover(run: ReportedRun) -> Headline:
     time = f"{summary.failover_ms:,.10g} ms"
     if summary.failover_lower_bound:
         return Headline(FAILOVER, f"≥{time}", "no leader followed", alarming=True)
+    if not summary.failover_ms:
+        return Headline(FAILOVER, NONE, "another board was already enabled")
     return Headline(FAILOVER, time, f"max\n{counted(summary.failover_losses, 'lost leader')}")
 
 

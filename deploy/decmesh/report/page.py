@@ -171,7 +171,7 @@ class Comparison:
     """The settings that do not fit into the first table."""
     measures: PageTable
     remark: str
-    """States that the settings or the motion are equal; empty if both differ."""
+    """States what is equal, what was not compared, and other causes of different motion."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -82,6 +82,8 @@ def _failover_rows(consensus: dict[str, Any]) -> Rows:
     time = f"{consensus['failover_ms']:,.10g} ms"
     if consensus["failover_lower_bound"]:
         yield "Fail-over", f"≥{time}: the run ended before a lost leader was replaced"
+    elif not consensus["failover_ms"]:
+        yield "Fail-over", "none: a leader was lost while another board was also enabled"
     else:
         yield "Fail-over", f"{time} to replace a lost leader{longest}"
 

@@ -10,6 +10,7 @@ from decmesh.report.compose import compose
 from decmesh.report.opening import opening
 from decmesh.report.page import PageTable
 from decmesh.report.runs import analyse_recording
+from decmesh.report.sections.run_table import NONE
 from decmesh.text.abbreviations import explained
 from protocol.robot.events import Departure
 from tests.decmesh.recordings import recording, run, unfinished
@@ -70,6 +71,13 @@ def test_a_lost_leader_adds_the_time_to_fail_over():
         reported(run("paper", "run.duration_s=1.2", unplug)), several=False
     ).headlines
     assert {each.name: each.value for each in headlines}["Fail-over"] == "92 ms"
+
+
+@pytest.mark.slow
+def test_the_loss_of_one_of_two_leaders_has_no_time_to_fail_over():
+    lossy = reported(run("hotplug", "link.loss=0.2", "run.duration_s=5.1"))
+    headlines = {one.name: one for one in opening(lossy, several=False).headlines}
+    assert astuple(headlines["Fail-over"])[1:3] == (NONE, "another board was already enabled")
 
 
 def test_the_report_marks_lower_bounds_and_states_the_elections_covered():

@@ -66,6 +66,12 @@ def test_a_lost_leader_shows_the_time_to_fail_over(duration_s, text):
     assert f"Fail-over {text}" in after_events(unplug, settings=[f"run.duration_s={duration_s}"])
 
 
+@pytest.mark.slow
+def test_the_loss_of_one_of_two_leaders_is_not_a_fast_fail_over():
+    printed = lines("hotplug", "link.loss=0.2", "run.duration_s=5.1")
+    assert "Fail-over none: a leader was lost while another board was also enabled" in printed
+
+
 def test_only_a_link_fault_gets_the_recovery_of_a_heal_in_the_same_tick():
     during = "at_s=0.15, duration_s=0.1"
     printed = after_events(

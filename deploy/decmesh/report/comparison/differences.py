@@ -5,6 +5,7 @@ follow from another key, such as the inertia from a mass, are left to that key. 
 links, legs or boards takes the place of their own keys if each run has one value for all of them.
 """
 
+import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
@@ -15,13 +16,23 @@ from decmesh.recording.recorded_events import recorded_tables
 from decmesh.report.comparison.board_settings import GEOMETRY, KD, KD_RATIO, with_own_joint_names
 from decmesh.report.comparison.events import usual_events
 from decmesh.report.comparison.run_settings import origin_settings, run_settings
-from decmesh.report.comparison.setting import HASH, NONE, VARIES, Settings, leaves, value_text
+from decmesh.report.comparison.setting import (
+    CHECKSUM,
+    HASH,
+    NONE,
+    VARIES,
+    Settings,
+    leaves,
+    value_text,
+)
 from decmesh.scenario.schema.units import Table
 from protocol.robot.biped import CHAIN_JOINTS
 
 LABEL_TRAITS_MAX = 3
 """The largest number of differences that are used in a run's label."""
 NAME_LETTERS_MAX = 60
+COMPOUND = re.compile(r"[\[{(]|, ")
+"""Matches a list, a table, or a summary with its hash."""
 TYPED_DIGITS_MAX = 4
 """A gain with no more digits than this can have been typed in either form."""
 IMPLIED_BY = {"description": "scenario", "mode": "run.mode"}
@@ -62,7 +73,7 @@ def run_labels(traits: Sequence[Trait], folders: Sequence[str]) -> list[str]:
             ", ".join(filter(None, (name, _trait_label(trait.name, value))))
             for name, value in zip(labels, trait.values, strict=True)
         ]
-        if max(map(len, longer)) > NAME_LETTERS_MAX:
+        if not _is_readable(trait) or max(map(len, longer)) > NAME_LETTERS_MAX:
             break
         if len(set(longer)) > len(set(labels)):
             labels, named = longer, named + 1
@@ -77,6 +88,12 @@ def run_labels(traits: Sequence[Trait], folders: Sequence[str]) -> list[str]:
         else folder
         for name, folder in zip(labels, folders, strict=True)
     ]
+
+
+def _is_readable(trait: Trait) -> bool:
+    """Return whether the values can name runs. Hashes, lists, tables and traces cannot."""
+    is_hash = trait.name.endswith((HASH, CHECKSUM, "fingerprint"))
+    return not is_hash and not any(COMPOUND.search(value) for value in trait.values)
 
 
 def _trait_label(name: str, value: str) -> str:

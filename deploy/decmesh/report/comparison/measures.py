@@ -8,7 +8,8 @@ from collections.abc import Iterator, Sequence
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.judgement import Status
-from decmesh.metrics.measures import COVERED_BY, lower_bounds, measure_names
+from decmesh.metrics.measures import COVERED_BY, FAILOVER, lower_bounds, measure_names
+from decmesh.recording.time_range import EXCERPT
 from decmesh.report.comparison.differences import Trait
 from decmesh.report.comparison.setting import NONE
 from plant_server.session.record import DIVERGED
@@ -32,7 +33,7 @@ OCCASIONAL = {
     "cpu_load_max": "",
     "missed_share": "",
 }
-"""Measures that are shown only if a run has a value other than 0."""
+"""Measures that are shown only if a run has a value other than 0, or has lost a leader."""
 UNITS = MOTION | ELECTIONS | OCCASIONAL
 OUTCOMES = {Status.PASS: "met", Status.INCONCLUSIVE: "inconclusive", Status.FAIL: "violated"}
 
@@ -41,7 +42,8 @@ def measure_rows(runs: Sequence[RunAnalysis]) -> list[Trait]:
     """Return the outcome of each run, its requirements and its measures."""
     rows = [
         Trait("verdict", tuple(run.status.name for run in runs)),
-        Trait("ending", tuple(one_line(f"{run.ending} at {run.ended_s:.10g} s") for run in runs)),
+        Trait("ending", tuple(map(_ending, runs))),
+        *([Trait("time range", tuple(map(_time_range, runs)))] * any(map(_is_excerpt, runs))),
         *([Trait("warnings", tuple(map(_warnings, runs)))] * any(run.verdicts for run in runs)),
         *_requirement_rows(runs),
         *(_measure_row(name, runs) for name in MOTION),
@@ -49,7 +51,7 @@ def measure_rows(runs: Sequence[RunAnalysis]) -> list[Trait]:
     if any(run.trajectory.scenario.election.enabled for run in runs):
         rows.append(Trait("failed elections", tuple(map(_failed_elections, runs))))
         rows += (_measure_row(name, runs) for name in ELECTIONS)
-    shown = (name for name in OCCASIONAL if any(_value(run, name) for run in runs))
+    shown = (name for name in OCCASIONAL if any(_has_occurred(run, name) for run in runs))
     return [*rows, *(_measure_row(name, runs) for name in shown)]
 
 
@@ -57,6 +59,22 @@ def notes_on(rows: Sequence[Trait]) -> list[tuple[str, str]]:
     """Return the marks that the measures have, with their explanations."""
     cells = [cell for row in rows if row.name in UNITS for cell in row.values]
     return [(mark, note) for mark, note in NOTES.items() if any(mark in cell for cell in cells)]
+
+
+def _ending(run: RunAnalysis) -> str:
+    """Return the ending with its time since the release; `ended_s` counts from a range's start."""
+    end_s = run.trajectory.start_tick * run.trajectory.tick_s + run.ended_s
+    ending = "continues after" if run.ending == EXCERPT else f"{one_line(run.ending)} at"
+    return f"{ending} {end_s:.10g} s"
+
+
+def _is_excerpt(run: RunAnalysis) -> bool:
+    return run.trajectory.start_tick > 0 or run.trajectory.ending == EXCERPT
+
+
+def _time_range(run: RunAnalysis) -> str:
+    ticks = run.trajectory
+    return f"{ticks.start_tick * ticks.tick_s:.10g} s to {ticks.end_tick * ticks.tick_s:.10g} s"
 
 
 def _warnings(run: RunAnalysis) -> str:
@@ -88,9 +106,20 @@ def _value(run: RunAnalysis, name: str) -> float | None:
     return run.measure(name) if _applies(run, name) and run.ending != DIVERGED else None
 
 
+def _has_lost_leader(run: RunAnalysis) -> bool:
+    summaries = (leg.failover_summary for leg in run.legs.values() or [run])
+    return any(summary and summary.failover_losses for summary in summaries)
+
+
+def _has_occurred(run: RunAnalysis, name: str) -> bool:
+    return bool(_value(run, name)) or (name == FAILOVER and _has_lost_leader(run))
+
+
 def _cell(run: RunAnalysis, name: str) -> str:
     if (value := _value(run, name)) is None:
         return UNDEFINED if _applies(run, name) else NONE
+    if name == FAILOVER and not value:  # No fail-over took place, so 0 is not a fast one.
+        return "another board was enabled" if _has_lost_leader(run) else "no leader lost"
     number = f"{value:,.0f}" if abs(value) >= 1e3 else f"{value:.4g}"  # noqa: PLR2004 - four digits
     text = LOWER_BOUND * (name in (lower_bounds(run) or ())) + number + UNITS[name]
     if name in COVERED_BY:

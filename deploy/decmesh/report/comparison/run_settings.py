@@ -1,12 +1,14 @@
 """All settings of a recorded run except its events, from the tables that `decmesh save` writes."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from msgspec.structs import replace
 
 from decmesh.recording.arrays import Recording
 from decmesh.report.comparison.board_settings import board_settings, body_settings, rate_hz
 from decmesh.report.comparison.setting import (
+    CHECKSUM,
     HASH,
     HASH_DIGITS,
     NONE,
@@ -16,6 +18,7 @@ from decmesh.report.comparison.setting import (
     derived,
     leaves,
     table_settings,
+    trace_text,
     value_text,
 )
 from decmesh.scenario.inverse_events import pairs_of
@@ -26,6 +29,9 @@ from decmesh.scenario.schema.units import Table, duration, in_ms, preimage, tabl
 from decmesh.text.overview import MODES
 from decmesh.upgrade.origin import Origin
 from module_agent.firmware.superposition import FULL
+from plant_server.spool.facts import BOARD_EDITS, EDITS
+from protocol.checked_sources import BOARD
+from protocol.edits import edits_id
 from protocol.robot.biped import PITCH_JOINTS, SIDES
 from protocol.robot.bus import bus_settings
 from protocol.robot.events import PERFECT
@@ -55,17 +61,31 @@ def run_settings(recording: Recording, link_tables: list[Table] | None) -> Setti
 
 
 def origin_settings(recording: Recording) -> Settings:
-    """Return the way of execution and the versions, which no scenario file has."""
+    """Return the way of execution, the versions and the edits, which no scenario file has."""
     facts = recording.facts
     mode = "realtime" if recording.realtime is not None else str(facts.get("mode", NONE))
     values = {
         "mode": MODES.get(mode, mode),
         **{f"version of {name}": version for name, version in facts.get("versions", {}).items()},
         "arithmetic fingerprint": facts.get("fingerprint"),
+        "substituted boards": ", ".join(recording.trajectory.substituted),
+        **_edits(facts),
     }
     return {
         value_text(name): Setting(value_text(str(value or NONE))) for name, value in values.items()
     }
+
+
+def _edits(facts: Mapping[str, Any]) -> dict[str, str]:
+    """Return the checksums of edited sources, and of boards that ran with other edits."""
+    edits = facts.get(EDITS, {})
+    shared = edits_id({name: edit for name, edit in edits.items() if name.startswith(BOARD)})
+    boards = {
+        f"the firmware of {joint}": edit
+        for joint, edit in facts.get(BOARD_EDITS, {}).items()
+        if edit != shared
+    }
+    return {f"edit of {name}{CHECKSUM}": edit for name, edit in (edits | boards).items()}
 
 
 def _general_settings(scenario: Scenario, saved: Table) -> Settings:
@@ -127,8 +147,11 @@ def _link_settings(scenario: Scenario, tables: list[Table]) -> Settings:
     perfect = fault_keys(PERFECT._asdict(), scenario) | {"protected": False, "trace": NONE}
     values = {pair: dict(perfect) for pair in all_pairs(scenario.adjacency)}
     for table in tables:
+        own = {key: table[key] for key in table.keys() & perfect.keys()}
+        if "trace" in own:
+            own["trace"] = trace_text(own["trace"])
         for pair in pairs_of(table, scenario):
-            values[pair] |= {key: table[key] for key in table.keys() & perfect.keys()}
+            values[pair] |= own
     settings: Settings = {}
     for name, default in perfect.items():
         for pair, parameters in values.items():

@@ -5,7 +5,7 @@ tells the values that a file must state from those that it can leave out.
 """
 
 import hashlib
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from pydantic import BaseModel
@@ -13,6 +13,7 @@ from pydantic import BaseModel
 from decmesh.scenario.key_completion import tables_in
 from decmesh.scenario.schema.units import Table
 from decmesh.scenario.writing import inline
+from protocol.counts import counted
 from protocol.process.streams import one_line
 
 NONE = "-"
@@ -21,6 +22,8 @@ VARIES = "varies"
 """The value of a key for several links or both legs, if these have different values."""
 HASH = " (SHA-256)"
 """The suffix of the key under which the content of a file of custom code is compared."""
+CHECKSUM = " (checksum)"
+"""The same for an edit of the firmware or the plant."""
 HASH_DIGITS = 12
 LIST_LENGTH_MAX = 16
 
@@ -41,6 +44,14 @@ Settings = dict[str, Setting]
 def value_text(value: Any) -> str:
     """Format a value as `--set` takes it. A long list of numbers becomes its length and hash."""
     return one_line(value if isinstance(value, str) else _inline(value))
+
+
+def trace_text(rows: Sequence[Sequence[float]]) -> str:
+    """Summarise rows of time_s, delay_ms and loss. The hash tells similar traces apart."""
+    times_s, delays_ms, losses = zip(*rows, strict=True)
+    delay, loss = _range_text(delays_ms), _range_text([100.0 * share for share in losses])
+    steps = f"{counted(len(rows), 'step')} in {times_s[-1]:.10g} s"
+    return f"{steps}, delay {delay} ms, loss {loss} % ({_hash(inline(rows))})"
 
 
 def table_settings(table: Table, model: type[BaseModel]) -> Settings:
@@ -84,6 +95,14 @@ def leaves(table: Table) -> Iterator[tuple[str, Any]]:
             yield key, value
 
 
+def _range_text(values: Sequence[float]) -> str:
+    return " to ".join(dict.fromkeys(f"{value:.4g}" for value in (min(values), max(values))))
+
+
+def _hash(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()[:HASH_DIGITS]
+
+
 def _typed(table: str, value: Any) -> Setting:
     if table == "registers":
         return Setting(f"{value:#010x}")
@@ -100,4 +119,4 @@ def _inline(value: Any) -> str:
     text = f"[{', '.join(map(_inline, value))}]"
     if len(value) <= LIST_LENGTH_MAX or isinstance(value[0], str | dict):
         return text
-    return f"{len(value):,} values ({hashlib.sha256(text.encode()).hexdigest()[:HASH_DIGITS]})"
+    return f"{len(value):,} values ({_hash(text)})"

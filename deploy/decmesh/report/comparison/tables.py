@@ -3,10 +3,13 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
+from decmesh.metrics.judging.verdict_text import main_reason
 from decmesh.report.comparison.differences import Trait, differences
 from decmesh.report.comparison.measures import measure_rows, notes_on
+from decmesh.report.comparison.remark import remark
 from decmesh.report.page import Comparison, PageTable
 from decmesh.report.runs import ReportedRun
+from protocol.process.streams import one_line
 
 SHOWN_MAX = 15
 """Further differences go into a collapsed table, so that the measures stay on the first screen."""
@@ -41,8 +44,8 @@ def comparison(runs: Sequence[ReportedRun]) -> Comparison:
     return Comparison(
         settings=settings if traits else None,
         further=replace(further, folded=True) if further.rows else None,
-        measures=replace(results, notes=notes_on(measures)),
-        remark=_remark(runs, traits),
+        measures=replace(results, notes=[*_reasons(runs), *notes_on(measures)]),
+        remark=remark(runs, same_settings=not traits),
     )
 
 
@@ -51,9 +54,14 @@ def _table(title: str, caption: str, header: Sequence[str], rows: Sequence[Trait
     return PageTable(title, caption, header, cells, text_columns=frozenset(range(len(header))))
 
 
-def _remark(runs: Sequence[ReportedRun], traits: Sequence[Trait]) -> str:
-    same_motion = len({run.recording.trajectory.state_sha256 for run in runs}) == 1
-    settings = "" if traits else "The runs have the same settings, events and versions."
-    if same_motion:
-        return f"{settings} The motion is bit-identical.".strip()
-    return settings and f"{settings} The motion differs."
+def _reasons(runs: Sequence[ReportedRun]) -> list[tuple[str, str]]:
+    """Return each verdict other than a pass, with its runs, and its main reason."""
+    folders: dict[tuple[str, str], list[str]] = {}
+    for run in runs:
+        if reasons := run.analysis.judgement.counted(run.analysis.gate):
+            verdict = run.analysis.status.name, main_reason(reasons)
+            folders.setdefault(verdict, []).append(run.folder)
+    return [
+        (one_line(f"{status} ({', '.join(names)})"), one_line(f"{reason}."))
+        for (status, reason), names in folders.items()
+    ]

@@ -7,8 +7,11 @@ import pytest
 
 import decmesh
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.recording.time_range import TimeRange
 from decmesh.report.comparison.measures import measure_rows, notes_on
+from decmesh.report.comparison.tables import comparison
 from decmesh.report.pictures import Pictures
+from decmesh.report.runs import read_runs
 from tests.decmesh.cli.test_recordings import invoke
 from tests.decmesh.recordings import run
 
@@ -50,6 +53,36 @@ def test_a_fall_is_marked_and_a_diverged_run_has_no_values():
     assert rows["energy_j"][0].endswith(" J †")
     assert rows["energy_j"][1] == "undefined"
     assert "†" in notes
+
+
+def test_a_run_without_a_fail_over_has_no_time_for_it():
+    settings = ("hotplug", "run.duration_s=5.1")
+    healthy, two_leaders = run("paper", SHORT), run(*settings, "link.loss=0.2")
+    replaced = run("paper", "run.duration_s=1.2", 'event=[{at_s=1.01, do="unplug", joint="hip"}]')
+    assert RunAnalysis(two_leaders).measure("failover_ms") == 0
+    assert table(healthy, replaced)[0]["failover_ms"] == ("no leader lost", "92 ms")
+    assert table(healthy, two_leaders)[0]["failover_ms"][1] == "another board was enabled"
+
+
+@pytest.mark.parametrize(
+    ("time_range", "ending", "covered", "omitted"),
+    [
+        (TimeRange(0.2, None), "complete at 0.5 s", "0.2 s to 0.5 s", "start"),
+        (TimeRange(None, 0.4), "continues after 0.4 s", "0 s to 0.4 s", "end"),
+        (TimeRange(0.1, 0.4), "continues after 0.4 s", "0.1 s to 0.4 s", "start"),
+    ],
+)
+def test_a_time_range_has_the_true_end_and_explains_the_verdict(
+    tmp_path, time_range, ending, covered, omitted
+):
+    decmesh.run("paper", set={"run.duration_s": 0.5}).save(tmp_path / "a")
+    compared = comparison(read_runs([tmp_path / "a"] * 2, time_range))
+    rows = {name: first for name, first, _ in compared.measures.rows}
+    assert (rows["ending"], rows["time range"]) == (ending, covered)
+    verdict, reason = compared.measures.notes[0]
+    assert verdict == "INCONCLUSIVE (a, a (2))"
+    assert reason.startswith(f"the time range omits the {omitted}")
+    assert compared.remark.endswith("bit-identical in the time range.")
 
 
 def test_the_command_prints_the_table_on_standard_error_and_keeps_text_literal(

@@ -14,6 +14,7 @@ from decmesh.recording.reading import read_recording
 from decmesh.recording.time_range import TimeRange
 from decmesh.report.comparison.differences import Trait, differences, run_labels
 from decmesh.scenario.reading import SCENARIOS
+from protocol.edits import edits_id
 from tests.decmesh.recordings import long_names, recording, run
 from tests.docs.documents import ROOT
 
@@ -226,6 +227,30 @@ def test_a_recording_of_an_earlier_release_has_the_settings_of_its_file(
 
 
 @pytest.mark.slow
+def test_traces_are_summarised_and_similar_ones_stay_apart() -> None:
+    traces = (f"[[0, 0, 0], [{at_s}, 4, 0.5], [0.02, 0, 0]]" for at_s in (0.005, 0.01))
+    traits = differences([recorded("paper", f'link=[{{link="all", trace={t}}}]') for t in traces])
+    ((name, (first, second)),) = traits
+    assert name == "link.trace"
+    assert first != second
+    for text in (first, second):
+        assert text.startswith("3 steps in 0.02 s, delay 0 to 4 ms, loss 0 to 50 % (")
+    assert run_labels(traits, ["a", "b"]) == ["a", "b"]
+
+
+@pytest.mark.slow
+def test_recorded_edits_and_substitutions_are_listed() -> None:
+    plain, edits = recorded("paper"), {"module_agent/firmware/servo.py": "0123abcd"}
+    facts = {"edits": edits, "board_edits": {"knee": edits_id(edits), "hip": "4567cdef"}}
+    edited = replace(plain, facts=facts, trajectory=replace(plain.trajectory, substituted=("hip",)))
+    assert trait_values(plain, edited) == {
+        "substituted boards": ("-", "hip"),
+        "edit of module_agent/firmware/servo.py (checksum)": ("-", "0123abcd"),
+        "edit of the firmware of hip (checksum)": ("-", "4567cdef"),
+    }
+
+
+@pytest.mark.slow
 def test_realtime_is_a_setting() -> None:
     runs = (read_recording(STORED / "f50a14a" / mode) for mode in ("lockstep", "realtime"))
     assert trait_values(*runs) == {"run.mode": ("lockstep", "realtime")}
@@ -258,6 +283,10 @@ def test_library_version_is_a_trait() -> None:
             ["seed 1 (a)", "seed 2 (b)", "seed 3 (c)"],
         ),
         ([Trait("x" * 61, ("1", "2", "3"))], ["a", "b", "c"]),
+        ([Trait("board.hip.controller (SHA-256)", ("2afc", "b02e", "-"))], ["a", "b", "c"]),
+        ([Trait("edit of a.py (checksum)", ("2afc", "b02e", "-"))], ["a", "b", "c"]),
+        ([Trait("allow", ("[]", '["fall"]', '["chatter"]'))], ["a", "b", "c"]),
+        ([Trait("params.k", ("20 values (2afc)", "20 values (b02e)", "-"))], ["a", "b", "c"]),
     ],
 )
 def test_runs_are_labelled_by_their_differences(traits: list[Trait], names: list[str]) -> None:
