@@ -1,4 +1,4 @@
-"""The range of force of one MuJoCo actuator, at rest in the zero pose, over all its inputs.
+"""The range of force of one MuJoCo actuator, at rest in one pose, over all its inputs.
 
 This follows `mj_fwdActuation`: force = gain * (control or activation) + bias, clamped to the force
 range. An activation has its steady state. A servo's force also grows with the joint's distance from
@@ -64,7 +64,7 @@ def limits_of(ranges: Any, limited: Any, index: int) -> Span:
 
 
 class Actuator:
-    """An actuator of a model. `data` has the transmissions of the zero pose."""
+    """An actuator of a model. `data` has the transmissions of the pose."""
 
     def __init__(self, model: Any, data: Any, number: int) -> None:
         self._model, self.number = model, number

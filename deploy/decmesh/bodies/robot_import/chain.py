@@ -177,7 +177,7 @@ def build_chain(model: RobotModel, joints: Sequence[ModelJoint]) -> SagittalChai
         off_rad = towards.leans_rad - line.leans_rad
         bent_rad = remainder(line.leans_rad - below_rad, tau)
         signs = {
-            leg_joint: _sign(leg_joint, carried=levels[leg_joint.body] > order)
+            leg_joint: joint_sign(leg_joint, carried=levels[leg_joint.body] > order)
             for leg_joint in legs[order]
         }
         stops = [_stops_rad(leg_joint, bent_rad, sign) for leg_joint, sign in signs.items()]
@@ -299,7 +299,7 @@ def lump_bodies(bodies: Sequence[ModelBody]) -> Lump:
     return Lump(mass_kg, com, sum(body.inertia_kg_m2 for body in bodies) + away_kg_m2)
 
 
-def _sign(joint: ModelJoint, *, carried: bool) -> float:
+def joint_sign(joint: ModelJoint, *, carried: bool) -> float:
     """Return 1 if a positive angle in the file leans the upper segment forward, else -1."""
     return 1.0 if (joint.leans > 0.0) == carried else -1.0
 

@@ -5,12 +5,12 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from decmesh.bodies.robot_import import urdf
-from decmesh.bodies.robot_import.contacts import enable_paired_shapes
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.document import load_document, mujoco_spec, remove_deformables
 from decmesh.bodies.robot_import.error import RobotError
+from decmesh.bodies.robot_import.floor import keep_floor_shapes
 from decmesh.bodies.robot_import.inertia import take_inertia
-from decmesh.bodies.robot_import.key_elements import select_keyframe
+from decmesh.bodies.robot_import.key_elements import key_sizes, report_long_keys, select_keyframe
 from decmesh.bodies.robot_import.mesh_folders import absolute_mesh_path
 from decmesh.bodies.robot_import.mesh_shapes import (
     MeshShape,
@@ -47,6 +47,8 @@ class CompiledRobot(NamedTuple):
     """The mesh shapes, by the site that has their pose."""
     key_size: int
     """The number of values in the requested keyframe's `qpos`, or 0 for an attached model's."""
+    invalid_efforts_nm: dict[str, float]
+    """The negative efforts of a URDF, by joint."""
 
 
 def compile_robot(
@@ -63,19 +65,21 @@ def compile_robot(
     root = parse_document(text, folder)
     report_leftovers(root, notes, warnings)
     armatures_kg_m2 = urdf.armatures_kg_m2(root)
+    invalid_nm = urdf.invalid_efforts_nm(root)
     link_meshes = list(urdf_meshes(root, folder))
     has_loops = root.tag == "robot" and urdf.simplify(root, notes, warnings)
     document = load_document(root, folder, notes)
+    sizes = key_sizes(document)
     select_keyframe(document, keyframe)
-    for tree in document.trees:
-        warnings.add("deformable bodies omitted with their mass", remove_deformables(tree))
+    deformables = [name for tree in document.trees for name in remove_deformables(tree)]
+    warnings.add("deformable bodies omitted with their mass", deformables)
     with mujoco_spec(document) as spec:
         _check_size(spec)
         has_loops |= _report_constraints(spec, notes, warnings)
         for joint in spec.joints:
             joint.armature = armatures_kg_m2.get(joint.name, joint.armature)
-        enable_paired_shapes(spec, notes)
-        sites = list(add_mesh_sites(spec, folder))
+        off_floor = keep_floor_shapes(spec, notes)
+        sites = list(add_mesh_sites(spec, folder, off_floor))
         sites += [
             (spec.body(link).add_site(), mesh) for link, mesh in link_meshes if spec.body(link)
         ]
@@ -84,10 +88,21 @@ def compile_robot(
         has_unread = not settle_actuators(spec, warnings)
         model, data, inertias = _compile(spec, notes, warnings)
     _check_content(model, warnings)
-    meshes = {site.id: mesh for site, mesh in sites}
+    if not deformables and not has_unread:  # Otherwise the file's sizes exceed the model's.
+        report_long_keys(sizes, model, notes)
+    meshes, unpowered = {site.id: mesh for site, mesh in sites}, urdf.unpowered(root)
     return CompiledRobot(
-        model, data, inertias, has_loops, has_unread, urdf.unpowered(root), meshes, key_size
+        model, data, inertias, has_loops, has_unread, unpowered, meshes, key_size, invalid_nm
     )
+
+
+def data_at(model: Any, qpos: Floats) -> Any:
+    """Return new data with the positions and transmissions of a pose."""
+    data = mujoco.MjData(model)
+    data.qpos = qpos
+    for stage in (mujoco.mj_kinematics, mujoco.mj_comPos, mujoco.mj_tendon, mujoco.mj_transmission):
+        stage(model, data)
+    return data
 
 
 def _compile(
@@ -100,9 +115,7 @@ def _compile(
         if _has_inertial(spec, body)
     ]
     model = spec.compile()
-    data = mujoco.MjData(model)
-    for stage in (mujoco.mj_kinematics, mujoco.mj_comPos, mujoco.mj_tendon, mujoco.mj_transmission):
-        stage(model, data)
+    data = data_at(model, model.qpos0)
     inertias = {  # settotalmass scales the inertia with the mass.
         body.id: tensor * (model.body_mass[body.id] / body.mass)
         for body, tensor in tensors
@@ -129,15 +142,16 @@ def _report_constraints(spec: Any, notes: DiagnosticGroups, warnings: Diagnostic
     """Report the constraints and tendons. Return whether a constraint closes a chain."""
     loops = []
     for constraint in spec.equalities:
-        if constraint.type in (mujoco.mjtEq.mjEQ_JOINT, mujoco.mjtEq.mjEQ_TENDON):
+        if not constraint.active:
+            notes.add(
+                "inactive equality constraints ignored, as in MuJoCo",
+                [constraint.name or "-".join(filter(None, (constraint.name1, constraint.name2)))],
+            )
+        elif constraint.type in (mujoco.mjtEq.mjEQ_JOINT, mujoco.mjtEq.mjEQ_TENDON):
             notes.add(
                 urdf.COUPLED, [f"{constraint.name1} follows {constraint.name2 or 'a constant'}"]
             )
-        elif (
-            constraint.active
-            and constraint.name2 not in ("", "world")
-            and constraint.name1 != "world"
-        ):
+        elif constraint.name2 not in ("", "world") and constraint.name1 != "world":
             loops.append(f"{constraint.name1} to {constraint.name2}")
         else:
             notes.add(

@@ -18,11 +18,10 @@ UPRIGHT = 0.9
 """A cylinder stands on a cap if the vertical component of its axis is at least this."""
 
 
-def enable_paired_shapes(spec: Any, notes: DiagnosticGroups) -> None:
+def enable_paired_shapes(spec: Any) -> None:
     """Give a `contype` to the shapes that collide only through `<contact><pair>`.
 
-    Pairs within the robot count only for a body that has no other colliding shape. If nothing
-    collides, the pairs are in a scene file, and the shapes' names decide.
+    Pairs within the robot count only for a body that has no other colliding shape.
     """
     roots = {
         geom.name: number
@@ -35,19 +34,26 @@ def enable_paired_shapes(spec: Any, notes: DiagnosticGroups) -> None:
         (internal if roots.get(names[0]) == roots.get(names[1]) else external).update(names)
     for body in spec.bodies[1:]:
         _enable([geom for geom in body.geoms if geom.name in external])
-        if not any(map(_collides, body.geoms)):
+        if not any(map(collides, body.geoms)):
             _enable([geom for geom in body.geoms if geom.name in internal])
+
+
+def enable_named_shapes(spec: Any, notes: DiagnosticGroups) -> bool:
+    """If nothing collides, the pairs are in a scene file. Choose by name then, and return True."""
     shapes = [geom for body in spec.bodies[1:] for geom in body.geoms]
-    if not any(map(_collides, shapes)):
-        named = [geom for geom in shapes if "collision" in geom.name.lower()]
-        _enable(named)
-        notes.add(
-            "no shape collides in this file; collision shapes chosen by name",
-            [geom.name for geom in named],
-        )
+    if any(map(collides, shapes)):
+        return False
+    named = [geom for geom in shapes if "collision" in geom.name.lower()]
+    _enable(named)
+    notes.add(
+        "no shape collides in this file; collision shapes chosen by name",
+        [geom.name for geom in named],
+    )
+    return True
 
 
-def _collides(geom: Any) -> bool:
+def collides(geom: Any) -> bool:
+    """Return whether a shape can collide without a `<pair>`."""
     return bool(geom.contype or geom.conaffinity)
 
 

@@ -16,7 +16,7 @@ from decmesh.bodies.robot_import.comparison import (
 )
 from decmesh.bodies.robot_import.mechanism import mechanism_changes
 from decmesh.bodies.robot_import.model import RobotError, RobotModel
-from decmesh.bodies.robot_import.pose import pose_notes, with_pose
+from decmesh.bodies.robot_import.pose import pose_notes, with_pose, with_standing_motors
 from decmesh.bodies.robot_import.posture import standing_posture
 from decmesh.bodies.robot_import.scenario import (
     StandingRobot,
@@ -24,13 +24,19 @@ from decmesh.bodies.robot_import.scenario import (
     simplifications,
     standing_robot,
 )
+from decmesh.bodies.robot_import.symmetry import unequal_motors, unequal_soles
 from decmesh.bodies.robot_import.two_legs.body_text import (
     Others,
     body_text,
     leg_notes,
     leg_warnings,
 )
-from decmesh.bodies.robot_import.two_legs.joints import TO_PLANAR, select_legs, with_default_rotors
+from decmesh.bodies.robot_import.two_legs.joints import (
+    TO_PLANAR,
+    leg_chain,
+    select_legs,
+    with_default_rotors,
+)
 from decmesh.bodies.robot_import.two_legs.reference_pose import posed
 from decmesh.scenario.load import resolved
 from decmesh.scenario.messages.body_notes import body_notes
@@ -74,10 +80,12 @@ def convert(
     chain, conflicts = (
         choice.detect_chain(model) if joints is None else (choice.named_chain(model, joints), [])
     )
+    model, chain = with_standing_motors(model, chain, knee_bend_deg)
     chain = with_pose(model, chain, knee_bend_deg)
     notes = [*conflicts, *diagnostics.import_notes(model, chain)]
     notes += [BOTH_LEGS_ALIKE] if model.legs else []
-    return _conversion(model, chain, standing_robot(chain, delay_ms), source, parts, (notes, []))
+    remarks = (notes, list(unequal_motors(chain)))
+    return _conversion(model, chain, standing_robot(chain, delay_ms), source, parts, remarks)
 
 
 def convert_two_legs(
@@ -91,7 +99,8 @@ def convert_two_legs(
     knee_bend_deg: float | None = None,
 ) -> Conversion:
     """Convert a biped with both of its legs, as `convert` does. Raises `RobotError`."""
-    legs = select_legs(model, joints)
+    model, chain = with_standing_motors(model, leg_chain(model, joints), knee_bend_deg)
+    legs = select_legs(model, [segment.joints[0].name for segment in chain.segments])
     body, chain = posed(model, legs), with_pose(model, legs.chain, knee_bend_deg)
     robot = standing_robot(chain, delay_ms, two_legs=True)
     assert robot.sole is not None
@@ -144,7 +153,11 @@ def _conversion(
     unposed = robot._replace(posture=standing_posture(robot.chain._replace(pose=None)))
     stance = stance_of(scenario(unposed, source, []))
     comparison = compare_totals(model, chain, stance)
-    warnings = [*remarks[1], *diagnostics.import_warnings(model, chain)]
+    warnings = [
+        *remarks[1],
+        *unequal_soles(model, chain),
+        *diagnostics.import_warnings(model, chain),
+    ]
     warnings += [*comparison.warnings(), *robot.warnings]
     notes += [f"Warning: {warning}" for warning in warnings]
     text = scenario(robot._replace(leans=chain.pose is None), source, notes, parts)

@@ -1,16 +1,40 @@
 """Reduce the `<key>` elements of a MuJoCo file to the requested `qpos`.
 
 MuJoCo itself then completes a short `qpos` and moves that of an attached model to its joints. An
-error in another keyframe, or in velocities and controls, does not prevent the import.
+error in another keyframe, or in velocities and controls, only gets a note.
 """
 
 from collections.abc import Iterator
 from typing import Any
 
+from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.document import Document, mujoco_spec
 from plant_server.body.mujoco_library import mujoco
 
 _QPOS_SIZES = {mujoco.mjtJoint.mjJNT_FREE: 7, mujoco.mjtJoint.mjJNT_BALL: 4}
+_MODEL_SIZES = {"qpos": "nq", "qvel": "nv", "act": "na", "ctrl": "nu"}
+KeySizes = list[tuple[str, str, int]]
+"""A key's name, one of its attributes, and the number of values in that."""
+
+
+def key_sizes(document: Document) -> KeySizes:
+    """Return the sizes of all keys, before `select_keyframe` removes their values."""
+    return [
+        (key.get("name") or f"key {number}", attribute, len(key.get(attribute, "").split()))
+        for tree in document.trees
+        for number, key in enumerate(tree.findall("keyframe/key"))
+        for attribute in _MODEL_SIZES
+    ]
+
+
+def report_long_keys(sizes: KeySizes, model: Any, notes: DiagnosticGroups) -> None:
+    """Name the keys that have more values than the model. MuJoCo completes shorter ones."""
+    for name, attribute, size in sizes:
+        if size > (expected := getattr(model, _MODEL_SIZES[attribute])):
+            notes.add(
+                "invalid keyframe values are ignored, but MuJoCo rejects the file; correct them",
+                [f"{name} ({attribute} has {size} values instead of {expected})"],
+            )
 
 
 def select_keyframe(document: Document, name: str | None) -> None:

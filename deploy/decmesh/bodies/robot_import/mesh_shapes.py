@@ -33,11 +33,13 @@ def urdf_meshes(robot: Element, folder: Path) -> Iterator[tuple[str, MeshShape]]
                 yield link.attrib["name"], shape
 
 
-def add_mesh_sites(spec: Any, folder: Path) -> Iterator[tuple[Any, MeshShape]]:
+def add_mesh_sites(spec: Any, folder: Path, ignored: list[Any]) -> Iterator[tuple[Any, MeshShape]]:
     """Add a site in the pose of each mesh geom, so that MuJoCo places it without the file."""
     meshes = {mesh_name(mesh): mesh for mesh in spec.meshes}
     for body in spec.bodies[1:]:
-        for geom in (geom for geom in body.geoms if geom.meshname in meshes):
+        for geom in (
+            geom for geom in body.geoms if geom.meshname in meshes and geom not in ignored
+        ):
             mesh, site = meshes[geom.meshname], body.add_site()
             site.pos, site.quat, site.alt = geom.pos, geom.quat, geom.alt
             if geom.frame is not None:

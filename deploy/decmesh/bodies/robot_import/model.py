@@ -11,14 +11,19 @@ from typing import Literal, NamedTuple
 import numpy as np
 
 from decmesh.bodies.robot_import.axes import Axis, RobotAxes, find_frame
-from decmesh.bodies.robot_import.compiled import NEGLIGIBLE_KG, CompiledRobot, compile_robot
+from decmesh.bodies.robot_import.compiled import (
+    NEGLIGIBLE_KG,
+    CompiledRobot,
+    compile_robot,
+    data_at,
+)
 from decmesh.bodies.robot_import.contacts import contact_points
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.error import RobotError as RobotError  # noqa: PLC0414 - raised by `read`
 from decmesh.bodies.robot_import.feet import FootShapes, foot_shapes, hull
 from decmesh.bodies.robot_import.keyframes import apply_keyframe, report_short_keyframe
 from decmesh.bodies.robot_import.legs import Limb, find_legs
-from decmesh.bodies.robot_import.motors import JointMotors, joint_motors, reflected
+from decmesh.bodies.robot_import.motors import DISABLED, IDLE, JointMotors, joint_motors, reflected
 from decmesh.bodies.robot_import.pitch_axes import SAGITTAL, oblique_hinges, pitch_hinges
 from decmesh.bodies.robot_import.series import SeriesKind, series_hinges
 from decmesh.bodies.robot_import.solids import Geometry, geometry_of
@@ -105,7 +110,8 @@ class RobotModel(NamedTuple):
     keyframe: str | None = None
     """The keyframe to stand in. For the upper body of a biped, it replaces the zero pose."""
     motors: tuple[JointMotors, ...] = ()
-    """The actuators of each joint."""
+    """The actuators of each joint, in the zero pose until `with_motors_at` replaces them."""
+    compiled: CompiledRobot | None = None
 
 
 def read(
@@ -155,6 +161,24 @@ def read(
         geometry_of(robot, frame, feet),
         keyframe,
         tuple(motors),
+        robot,
+    )
+
+
+def with_motors_at(model: RobotModel, turns_rad: Mapping[int, float]) -> RobotModel:
+    """Return the model with the torque limits that it has after these hinges have turned."""
+    robot, notes = model.compiled, DiagnosticGroups()
+    assert robot is not None
+    qpos = robot.data.qpos.copy()
+    qpos[robot.model.jnt_qposadr[list(turns_rad)]] += list(turns_rad.values())
+    motors = joint_motors(robot._replace(data=data_at(robot.model, qpos)), notes)
+    return model._replace(
+        joints=tuple(
+            joint._replace(torque_limit_nm=each.limit_nm)
+            for joint, each in zip(model.joints, motors, strict=True)
+        ),
+        notes=(*(n for n in model.notes if not n.startswith((DISABLED, IDLE))), *notes.lines()),
+        motors=tuple(motors),
     )
 
 

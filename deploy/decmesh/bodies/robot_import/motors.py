@@ -1,6 +1,6 @@
 """The torque limit of each joint: the most that MuJoCo's actuators apply to it at rest.
 
-The ranges of force are multiplied by the moment arms of the zero pose, added, and clamped to the
+The ranges of force are multiplied by the moment arms of one pose, added, and clamped to the
 joint's own range. A scenario has one limit for both directions, which is the larger one.
 """
 
@@ -24,6 +24,7 @@ ROUNDING_M = 1e-9
 """A shorter moment arm of a tendon or site is none."""
 SAME_SHARE = 0.01
 DISABLED = "actuators that the file disables give no torque"
+IDLE = "actuators that move no joint of the body in the standing pose are ignored"
 
 
 class JointMotors(NamedTuple):
@@ -46,7 +47,7 @@ class _Drive(NamedTuple):
 
 
 def joint_motors(robot: CompiledRobot, notes: DiagnosticGroups) -> list[JointMotors]:
-    """Return the motors of each joint. `robot.data` must be in the zero pose.
+    """Return the motors of each joint, in the pose of `robot.data`.
 
     A joint has no motor if the file gives one to other joints only.
     """
@@ -59,9 +60,7 @@ def joint_motors(robot: CompiledRobot, notes: DiagnosticGroups) -> list[JointMot
         if actuator.is_disabled:
             notes.add(DISABLED, [name])
         elif not arms[actuator.number, ~is_free].any():
-            notes.add(
-                "actuators that move no joint of the body in the zero pose are ignored", [name]
-            )
+            notes.add(IDLE, [name])
     is_hinge = model.jnt_type == mujoco.mjtJoint.mjJNT_HINGE.value
     has_motors = arms[:, is_hinge].any() or np.isin(model.actuator_trntype, ON_JOINTS).any()
     motors = []
@@ -69,6 +68,12 @@ def joint_motors(robot: CompiledRobot, notes: DiagnosticGroups) -> list[JointMot
         drives = [_Drive(actuators[i], float(arms[i, joint])) for i in arms[:, joint].nonzero()[0]]
         if model.joint(joint).name in robot.unpowered:
             motors.append(JointMotors(0.0, "", (), ()))
+        elif effort_nm := robot.invalid_efforts_nm.get(model.joint(joint).name):
+            warning = (
+                "a negative effort is invalid; write it as a positive number",
+                f"{effort_nm:g}",
+            )
+            motors.append(JointMotors(None, f"invalid effort {effort_nm:g}", (), (warning,)))
         elif drives or (has_motors and not robot.has_unread_actuators):
             enabled = [drive for drive in drives if not drive.actuator.is_disabled]
             motors.append(_driven(model, joint, enabled))
@@ -119,10 +124,12 @@ def _driven(model: Any, joint: int, drives: Sequence[_Drive]) -> JointMotors:
         notes.append(("actuator properties not imported", ", ".join(omissions)))
     if any(model.actuator_trntype[drive.actuator.number] not in ON_JOINTS for drive in drives):
         statement = "tendon, site and crank actuators become joint motors, with the moment arms"
-        notes.append((f"{statement} of the zero pose and no coupling", ""))
+        notes.append((f"{statement} of the standing pose and no coupling", ""))
     if limit_nm and servos_nm is not None and servos_nm < (1.0 - SAME_SHARE) * limit_nm:
         statement = "the force range is the torque limit, but the file's servo reaches less"
-        notes.append((f"{statement} in the zero pose", f"{servos_nm:.3g} of {limit_nm:.3g} N m"))
+        notes.append(
+            (f"{statement} in the standing pose", f"{servos_nm:.3g} of {limit_nm:.3g} N m")
+        )
     unreadable = ""
     if any(drive.actuator.is_opaque for drive in drives):
         unreadable = "plugin or callback without a force range"
@@ -130,7 +137,7 @@ def _driven(model: Any, joint: int, drives: Sequence[_Drive]) -> JointMotors:
         unreadable = "different gears share a tendon's force range"
         notes.append(("a tendon's force range is ignored, because its gears differ", ""))
     elif servos_nm is not None:
-        unreadable = f"servo without a force range, {servos_nm:.3g} N m in the zero pose"
+        unreadable = f"servo without a force range, {servos_nm:.3g} N m in the standing pose"
     return JointMotors(limit_nm, unreadable, tuple(notes), _asymmetry(torque_nm))
 
 

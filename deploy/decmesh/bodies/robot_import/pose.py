@@ -9,10 +9,16 @@ from math import degrees, inf, radians
 
 import numpy as np
 
-from decmesh.bodies.robot_import.chain import Pose, SagittalChain, pitch_joints
+from decmesh.bodies.robot_import.chain import (
+    Pose,
+    SagittalChain,
+    build_chain,
+    joint_sign,
+    pitch_joints,
+)
 from decmesh.bodies.robot_import.choice import LEG_JOINTS, floating_base
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
-from decmesh.bodies.robot_import.model import RobotError, RobotModel
+from decmesh.bodies.robot_import.model import RobotError, RobotModel, with_motors_at
 from decmesh.bodies.robot_import.posture import (
     Posture,
     carried_moments_kg_m,
@@ -30,8 +36,41 @@ BIRD_KNEE_MIN_RAD = radians(10.0)
 LESS_BEND = "choose a pose with less knee bend"
 
 
+def with_standing_motors(
+    model: RobotModel, chain: SagittalChain, bend_deg: float | None
+) -> tuple[RobotModel, SagittalChain]:
+    """Return model and chain with the torque limits of the standing posture. Raises `RobotError`.
+
+    The torque of a tendon, site, crank or muscle depends on the pose. The posture does not depend
+    on the torque limits, so one pass suffices.
+    """
+    posture = standing_posture(with_flat_feet(_requested(model, chain, bend_deg)))
+    changes_rad = posture.joints_rad - np.diff(segments_in_file_rad(chain), prepend=0.0)
+    changes_rad[0] += foot_pitch_rad(chain)
+    turns_rad = {
+        model.joints.index(joint): change_rad
+        * joint_sign(joint, carried=model.bodies[joint.body] in segment.bodies)
+        for segment, change_rad in zip(chain.segments, changes_rad, strict=True)
+        for joint in segment.joints
+    }
+    standing = with_motors_at(model, turns_rad)
+    numbers = [model.joints.index(segment.joints[0]) for segment in chain.segments]
+    return standing, build_chain(standing, [standing.joints[number] for number in numbers])
+
+
 def with_pose(model: RobotModel, chain: SagittalChain, bend_deg: float | None) -> SagittalChain:
     """Return the chain with this knee bend, or else the model's keyframe. Raises `RobotError`."""
+    chain = _requested(model, chain, bend_deg)
+    if chain.pose is not None:
+        flat = with_flat_feet(chain)
+        posture = standing_posture(flat)
+        _check_balance(flat, chain.pose, posture)
+        _check_torques(flat, chain.pose, posture)
+    return chain
+
+
+def _requested(model: RobotModel, chain: SagittalChain, bend_deg: float | None) -> SagittalChain:
+    """Return the chain with the requested pose, if there is one and the end stops allow it."""
     if bend_deg is None and model.keyframe is None:
         return chain
     flat, knee = with_flat_feet(chain), _knee(model, chain)
@@ -44,9 +83,6 @@ def with_pose(model: RobotModel, chain: SagittalChain, bend_deg: float | None) -
         _check_keyframe(flat, pose)
     else:
         pose = _bent(flat, pose, bend_deg)
-    posture = standing_posture(flat._replace(pose=pose))
-    _check_balance(flat, pose, posture)
-    _check_torques(flat, pose, posture)
     return chain._replace(pose=pose)
 
 

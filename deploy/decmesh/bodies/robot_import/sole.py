@@ -31,10 +31,10 @@ class Sole(NamedTuple):
 def sole_of(chain: SagittalChain, scenario: Scenario) -> Sole:
     """Return the model's sole if a robot can stand on it, else the plausible one."""
     pitch_rad = foot_pitch_rad(chain)
-    measured = _measured(chain, pitch_rad)
+    measured = measured_sole(chain, pitch_rad)
     if measured is not None and _supports(measured):
         shapes = "meshes" if any(body.has_mesh for body in chain.feet) else "collision shapes"
-        note = f"sole from the {shapes} of the feet: {_extent(measured)}"
+        note = f"sole from the {shapes} of the feet: {extent_text(measured)}"
         if pitch_rad:
             note += (
                 f"; the toes were {'raised' if pitch_rad > 0.0 else 'lowered'} by"
@@ -45,9 +45,10 @@ def sole_of(chain: SagittalChain, scenario: Scenario) -> Sole:
     reason = (
         "the feet have no usable collision shapes or meshes"
         if measured is None
-        else f"the model's sole ({_extent(measured)}) does not extend to both sides of the joint"
+        else f"the model's sole ({extent_text(measured)}) does not extend to both sides of the"
+        " joint"
     )
-    return Sole(plausible, f"sole assumed from the body's size: {_extent(plausible)}; {reason}")
+    return Sole(plausible, f"sole assumed from the body's size: {extent_text(plausible)}; {reason}")
 
 
 def foot_pitch_rad(chain: SagittalChain) -> float:
@@ -63,12 +64,12 @@ def foot_pitch_rad(chain: SagittalChain) -> float:
     leg_joints = sum(
         len(segment.joints) == len(chain.segments[0].joints) for segment in chain.segments
     )
-    if not edges or leg_joints == KNEE_AND_HIP or _supports(_measured(chain, 0.0)):
+    if not edges or leg_joints == KNEE_AND_HIP or _supports(measured_sole(chain, 0.0)):
         return 0.0
     ahead_m, down_m = max(edges, key=lambda edge: hypot(*edge))
     pitch_rad = atan2(down_m, ahead_m)
     is_plausible = abs(pitch_rad) <= PITCH_MAX_RAD
-    return pitch_rad if is_plausible and _supports(_measured(chain, pitch_rad)) else 0.0
+    return pitch_rad if is_plausible and _supports(measured_sole(chain, pitch_rad)) else 0.0
 
 
 def with_flat_feet(chain: SagittalChain) -> SagittalChain:
@@ -110,7 +111,7 @@ def _underside(points: Iterable[Place]) -> list[Place]:
     return hull
 
 
-def _measured(chain: SagittalChain, pitch_rad: float) -> FootSpec | None:
+def measured_sole(chain: SagittalChain, pitch_rad: float) -> FootSpec | None:
     """Return the extent of the lowest points after the toes are raised by `pitch_rad`."""
     c, s = cos(pitch_rad), sin(pitch_rad)
     points = [Place(x * c - y * s, x * s + y * c) for x, y in _points(chain)]
@@ -126,5 +127,6 @@ def _supports(sole: FootSpec | None) -> bool:
     return sole is not None and min(sole.ahead_m, sole.behind_m) >= EXTENT_MIN_M
 
 
-def _extent(sole: FootSpec) -> str:
+def extent_text(sole: FootSpec) -> str:
+    """Describe a sole for a note."""
     return f"{sole.ahead_m:g} m ahead, {sole.behind_m:g} m behind"

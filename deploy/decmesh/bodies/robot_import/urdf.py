@@ -4,6 +4,7 @@ MuJoCo would fill a link without <inertial> with water, and would open every mes
 """
 
 from collections.abc import Iterator
+from contextlib import suppress
 from math import isfinite
 from xml.etree.ElementTree import Element, SubElement, tostring
 
@@ -14,6 +15,8 @@ from decmesh.bodies.robot_import.places import error_at
 CLOSED_CHAINS = "closed kinematic chains cannot be represented; their constraints are ignored"
 COUPLED = "joint couplings (mimic, equality) cannot be represented and are ignored"
 PARTS_MAX = 2000
+NO_EFFORT_LIMIT = -1.0
+"""Gazebo's notation for no limit."""
 _PRIMITIVES = ("box", "sphere", "cylinder", "capsule")
 _WITHOUT_EFFECT = ("discardvisual", "fusestatic", "texturedir")
 _MOMENTS = ("ixx", "iyy", "izz", "ixy", "ixz", "iyz")
@@ -82,6 +85,17 @@ def unpowered(robot: Element) -> frozenset[str]:
     }
     zero = frozenset(name for name, effort in efforts.items() if effort == 0.0)
     return zero if len(zero) < len(efforts) else frozenset()
+
+
+def invalid_efforts_nm(robot: Element) -> dict[str, float]:
+    """Return the negative efforts by joint, before `simplify` removes them."""
+    efforts_nm = {}
+    for joint in robot.findall("joint[limit]"):
+        with suppress(ValueError):  # `simplify` rejects an invalid number, with its place.
+            effort_nm = float(joint.findall("limit")[0].get("effort", "0"))
+            if effort_nm < 0.0 and effort_nm != NO_EFFORT_LIMIT:
+                efforts_nm[joint.get("name", "")] = effort_nm
+    return efforts_nm
 
 
 def armatures_kg_m2(robot: Element) -> dict[str, float]:
@@ -211,7 +225,7 @@ def _simplify_joint(joint: Element, notes: DiagnosticGroups) -> None:
             if float(limit.attrib["lower"]) > float(limit.attrib["upper"]):
                 notes.add("limits ignored, because lower exceeds upper", [name])
                 limit.attrib |= {"lower": "0", "upper": "0"}
-        if float(limit.get("effort", "0")) < 0.0:  # Gazebo's notation for no limit.
+        if float(limit.get("effort", "0")) < 0.0:  # No limit, or one of `invalid_efforts_nm`.
             del limit.attrib["effort"]
 
 

@@ -6,6 +6,7 @@ import pytest
 
 from decmesh.bodies.robot_import.choice import detect_chain
 from decmesh.bodies.robot_import.diagnostics import import_notes, import_warnings
+from decmesh.bodies.robot_import.mechanism import mechanism_changes
 from decmesh.bodies.robot_import.model import RobotError, read
 from tests.decmesh.bodies.robot_import.bipeds import MASSES_KG, link, mjcf, urdf
 from tests.decmesh.bodies.robot_import.models import HUMANOID, text_of
@@ -227,3 +228,21 @@ def test_a_broken_tree_is_rejected(old, new, problem):
 def test_a_pointed_toe_is_not_taken_for_the_ankle():
     text = edited(mjcf(), '<body name="ankle', '<body euler="0 0.8 0" name="ankle')
     assert masses(imported(text)[0]) == MASSES_KG
+
+
+@pytest.mark.parametrize(("effort", "is_invalid"), [("-70", True), ("-1", False)])
+def test_a_negative_effort_is_invalid_unless_it_means_no_limit(effort, is_invalid):
+    text = edited(urdf(), 'upper="0.6" effort="100"', f'upper="0.6" effort="{effort}"')
+    chain, notes, warnings = imported(text)
+    assert chain.segments[0].torque_limit_nm is None
+    assert ("no torque limit in the file" in notes) != is_invalid
+    assert bool(re.search(r"effort is invalid.*ankle_a \(-70", warnings)) == is_invalid
+
+
+@pytest.mark.parametrize("active", ["true", "false"])
+def test_only_an_active_equality_changes_the_mechanism(active):
+    coupling = f'<equality><joint joint1="knee_a" joint2="hip_a" active="{active}"/></equality>'
+    model = read(edited(mjcf(), "<actuator>", f"{coupling}<actuator>"))
+    changes = list(mechanism_changes(model, detect_chain(model)[0]))
+    assert ("joint couplings dropped" in changes) == (active == "true")
+    assert any(note.startswith("inactive") for note in model.notes) == (active == "false")

@@ -65,3 +65,18 @@ def test_only_the_requested_qpos_must_be_valid():
     assert read(text, keyframe="crouch").keyframe == "crouch"
     with pytest.raises(RobotError, match=r"line \d+: key old: .*21.*99"):
         read(text, keyframe="old")
+
+
+@pytest.mark.parametrize("excess", [-1, 0, 2])
+@pytest.mark.parametrize(("attribute", "size"), [("qpos", 21), ("qvel", 20), ("ctrl", 14)])
+def test_an_unused_key_gets_a_note_if_mujoco_rejects_its_size(attribute, size, excess):
+    key = f'<key name="old" {attribute}="{"1 " * (size + excess)}"/>'
+    text = keyed(CROUCH).replace("<keyframe>", f"<keyframe>{key}")
+    notes = [note for note in read(text).notes if "keyframe" in note]
+    if excess > 0:
+        with pytest.raises(ValueError, match=attribute):
+            mujoco.MjModel.from_xml_string(text)
+        assert notes[0].endswith(f"old ({attribute} has {size + 2} values instead of {size})")
+    else:
+        assert mujoco.MjModel.from_xml_string(text).nkey == 2
+        assert not notes

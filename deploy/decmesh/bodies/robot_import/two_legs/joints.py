@@ -36,13 +36,18 @@ class Legs(NamedTuple):
         return [leg[name] for leg in self.sides for name in leg if name not in PITCH_JOINTS]
 
 
+def leg_chain(model: RobotModel, names: Sequence[str] | None) -> SagittalChain:
+    """Return the planar chain of a biped's legs. Raises `RobotError`."""
+    _check_tree(model)
+    return choice.named_chain(model, _detected(model) if names is None else names)
+
+
 def select_legs(model: RobotModel, names: Sequence[str] | None) -> Legs:
     """Return the legs; `names` are the pitch joints of one, from the ground up.
 
     Raises `RobotError` with the reason if the robot cannot be represented.
     """
-    _check_tree(model)
-    chain = choice.named_chain(model, _detected(model) if names is None else names)
+    chain = leg_chain(model, names)
     joints = [joint for segment in chain.segments for joint in segment.joints]
     legs = [[joint for joint in joints if leg_of(model, joint) == leg] for leg in model.legs]
     if len(chain.segments) != len(PITCH_JOINTS) or {len(leg) for leg in legs} != {3}:
