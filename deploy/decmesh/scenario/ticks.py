@@ -1,7 +1,10 @@
 """Conversion of decimal times to whole ticks."""
 
+import sys
 from collections.abc import Iterator
 from math import ceil
+
+from protocol.robot.loop_rates import RATE_TOLERANCE
 
 WHOLE_TOLERANCE = 1e-9
 """Relative tolerance for a whole number of ticks; it absorbs decimal rounding errors."""
@@ -15,6 +18,13 @@ def whole_ticks(duration_ms: float, tick_ms: float) -> int | None:
     """Return a duration in ticks, or None if it is not a whole number of them."""
     ticks = round(duration_ms / tick_ms)
     return ticks if abs(ticks * tick_ms - duration_ms) <= WHOLE_TOLERANCE * duration_ms else None
+
+
+def period_ticks(rate_hz: float, tick_ms: float) -> int | None:
+    """Return the period of a rate that may be rounded, or None if it is not a whole number."""
+    exact = min(1e3 / rate_hz / tick_ms, sys.maxsize)
+    ticks = round(exact)
+    return ticks if abs(ticks - exact) <= RATE_TOLERANCE * exact else None
 
 
 def require_whole_ticks(duration_ms: float, tick_ms: float, key: str) -> int:

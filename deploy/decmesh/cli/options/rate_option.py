@@ -10,8 +10,9 @@ import typer
 
 from decmesh.cli.terminal import log
 from decmesh.scenario.option_setting import OptionSetting
+from decmesh.scenario.ticks import period_ticks
 from protocol.process.scenario_loader import is_resolved
-from protocol.robot.loop_rates import RATE_TOLERANCE, rate_text
+from protocol.robot.loop_rates import rate_text
 from protocol.robot.scenario import Scenario, ScenarioError
 
 RATE_HZ_MAX = 10_000.0
@@ -48,11 +49,9 @@ def load_at_rate(source: str, overrides: Sequence[str], rate_hz: float) -> Scena
         return load(source, [boards, *overrides, *others])
 
     shortest = max(math.ceil(1e3 / (RATE_HZ_MAX * tick_ms) - 1e-9), 1)
-    exact = 1e3 / rate_hz / tick_ms if rate_hz > 0.0 else 0.0
-    ticks = round(min(exact, PERIOD_TICKS_MAX))
     if not 0.0 < rate_hz <= RATE_HZ_MAX:
         problem = f"a rate must be above 0 and at most {RATE_HZ_MAX:g} Hz"
-    elif ticks < shortest or abs(ticks - exact) > RATE_TOLERANCE * exact:
+    elif not shortest <= (ticks := period_ticks(rate_hz, tick_ms) or 0) <= PERIOD_TICKS_MAX:
         problem = (
             f"a period of {1e3 / rate_hz:.4g} ms is not a whole number of ticks of {tick_ms:g} ms"
             " (run.tick_ms)"

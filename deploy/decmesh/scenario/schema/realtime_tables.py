@@ -1,12 +1,12 @@
 """The `[realtime]` table: its keys, its conflicts and its resolved form."""
 
-import sys
 from collections.abc import Iterator, Sequence
 from typing import Annotated, Literal, NamedTuple
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
-from protocol.robot.loop_rates import RATE_TOLERANCE, rate_text
+from decmesh.scenario.ticks import period_ticks
+from protocol.robot.loop_rates import rate_text
 from protocol.robot.scenario import RealtimeSettings
 
 SETTLE_MS = 500.0
@@ -58,7 +58,7 @@ def realtime_conflicts(
     periods_ms = []
     for i, board_hz in enumerate(rates_hz):
         rate_hz = board_hz or realtime.rate_hz
-        if ticks := _period_ticks(rate_hz, tick_ms):
+        if ticks := period_ticks(rate_hz, tick_ms):
             periods_ms.append(round(ticks * tick_ms, 9))
         elif board_hz or i == 0:
             path = f"board.{i}.rate_hz" if board_hz else "realtime.rate_hz"
@@ -91,7 +91,7 @@ def resolve_realtime(
     realtime: RealtimeTable, rates_hz: Sequence[float | None], tick_ms: float
 ) -> tuple[RealtimeSettings, list[int]]:
     """Return the settings shared by all boards, and each board's period in plant ticks."""
-    periods = [_period_ticks(rate or realtime.rate_hz, tick_ms) or 1 for rate in rates_hz]
+    periods = [period_ticks(rate or realtime.rate_hz, tick_ms) or 1 for rate in rates_hz]
     settings = RealtimeSettings(
         ticks_per_round=PERIODS_PER_ROUND * max(periods),
         settle_ticks=round(SETTLE_MS / tick_ms),
@@ -100,10 +100,3 @@ def resolve_realtime(
         missed=realtime.missed,
     )
     return settings, periods
-
-
-def _period_ticks(rate_hz: float, tick_ms: float) -> int | None:
-    """Return the period of a rate that may be rounded, as for `--rate`; None if it has none."""
-    exact = min(1e3 / rate_hz / tick_ms, sys.maxsize)
-    ticks = round(exact)
-    return ticks if abs(ticks - exact) <= RATE_TOLERANCE * exact else None
