@@ -18,7 +18,7 @@ PRODUCT = ("protocol", "module_agent", "plant_server", "deploy")
 FOLDERS = {*PRODUCT, "tests", ".ci"}
 SCRATCH = {"runs", "build", "__pycache__"}
 """Top-level folders that are created by using the project."""
-LISTED_IMPORTS = {"decmesh.cli.command_table": {entry.module for entry in ENTRIES.values()}}
+LISTED_IMPORTS = {"decmesh.cli.command_table": set(ENTRIES.values())}
 """The only dynamic imports, by importer. They are checked like import statements."""
 
 RUNTIME_FOLDERS = ("module_agent/process/", "plant_server/process/")
@@ -177,7 +177,7 @@ def test_command_line_imports_heavy_libraries_lazily() -> None:
 
     Importing Matplotlib would take a third of the time of a short run.
     """
-    commands = ", ".join(sorted({entry.module for entry in ENTRIES.values()}))
+    commands = ", ".join(sorted(set(ENTRIES.values())))
     assert not _loaded_by(commands) & {
         "pydantic",
         "numpy",

@@ -7,7 +7,7 @@ of its docstring to `command_summaries`.
 from collections.abc import Iterator, Mapping
 from functools import cache
 from importlib import import_module
-from typing import Any, NamedTuple
+from typing import Any
 
 import typer
 
@@ -44,21 +44,11 @@ MODULES = {
 HELP_OPTIONS = ["--help", "-h"]
 ATTRIBUTES = {"help": "show_help", "import": "import_robot", "study": "app", "measure": "app"}
 """The function or Typer application of each command that is not named like its function."""
-
-
-class Entry(NamedTuple):
-    """The place of a command in the help and in the source."""
-
-    group: str
-    module: str
-
-
 _MODULE_OF = {name: module for module, names in MODULES.items() for name in names.split()}
 ENTRIES = {
-    name: Entry(group, f"decmesh.cli.{_MODULE_OF.get(name, name)}")
-    for group, names in GROUPS.items()
-    for name in names.split()
+    name: f"decmesh.cli.{_MODULE_OF.get(name, name)}" for name in " ".join(GROUPS.values()).split()
 }
+"""The module of each command, in the order of the help."""
 
 
 class LazyCommands(Mapping[str, Any]):
@@ -78,7 +68,7 @@ class LazyCommands(Mapping[str, Any]):
 
 @cache
 def _command(name: str) -> Any:
-    module = ENTRIES[name].module
+    module = ENTRIES[name]
     definition = getattr(import_module(module), ATTRIBUTES.get(name, name.replace("-", "_")))
     holder = typer.Typer(pretty_exceptions_enable=False)
     if isinstance(definition, typer.Typer):

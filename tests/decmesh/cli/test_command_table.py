@@ -31,12 +31,12 @@ def modules_loaded_by(*argv: str) -> set[str]:
 def test_the_own_options_import_no_command(option: str) -> None:
     loaded = modules_loaded_by(option)
     assert "decmesh.cli.command_table" in loaded
-    assert not loaded & {"msgspec", "psutil", *(entry.module for entry in ENTRIES.values())}
+    assert not loaded & {"msgspec", "psutil", *ENTRIES.values()}
 
 
 @pytest.mark.slow
 def test_a_command_imports_no_other() -> None:
-    modules = {entry.module for entry in ENTRIES.values()}
+    modules = set(ENTRIES.values())
     assert modules_loaded_by("tune", "--help") & modules == {"decmesh.cli.tune"}
 
 
