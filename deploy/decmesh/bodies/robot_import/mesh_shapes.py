@@ -9,6 +9,7 @@ from xml.etree.ElementTree import Element
 import numpy as np
 from scipy.spatial.transform import Rotation
 
+from decmesh.bodies.robot_import.contacts import collides
 from decmesh.bodies.robot_import.mesh_files import MeshError, read_vertices
 from decmesh.tabular.columns import Floats
 from plant_server.body.mujoco_library import mujoco
@@ -45,8 +46,7 @@ def add_mesh_sites(spec: Any, folder: Path, ignored: list[Any]) -> Iterator[tupl
             if geom.frame is not None:
                 site.set_frame(geom.frame)
             vertices_m = _mjcf_reader(mesh, folder)
-            collides = bool(geom.contype or geom.conaffinity)
-            yield site, MeshShape(mesh.file or mesh.name, collides, vertices_m)
+            yield site, MeshShape(mesh.file or mesh.name, collides(geom), vertices_m)
 
 
 def mesh_name(mesh: Any) -> str:

@@ -88,10 +88,8 @@ def _requirement_rows(runs: Sequence[RunAnalysis]) -> Iterator[Trait]:
 
 
 def _failed_elections(run: RunAnalysis) -> str:
-    legs = run.legs.values() or [run]
-    counts = [(leg.failed_elections, leg.elections.epochs) for leg in legs if leg.elections]
-    failed, epochs = (sum(count[column] for count in counts) for column in (0, 1))
-    return f"{failed:,} of {epochs:,}" if counts else NONE
+    has_elections = run.trajectory.scenario.election.enabled
+    return f"{run.failed_elections:,} of {run.election_count:,}" if has_elections else NONE
 
 
 def _measure_row(name: str, runs: Sequence[RunAnalysis]) -> Trait:

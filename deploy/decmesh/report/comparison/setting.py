@@ -1,7 +1,7 @@
 """A setting: the value of one `--set` key in one run, as text.
 
 A recording holds the resolved scenario and not the file. So every key has a value, and `is_chosen`
-tells the values that a file must state from those that it can leave out.
+separates the values that a file must state from those that it can leave out.
 """
 
 import hashlib
@@ -47,7 +47,7 @@ def value_text(value: Any) -> str:
 
 
 def trace_text(rows: Sequence[Sequence[float]]) -> str:
-    """Summarise rows of time_s, delay_ms and loss. The hash tells similar traces apart."""
+    """Summarise rows of time_s, delay_ms and loss. The hash distinguishes similar traces."""
     times_s, delays_ms, losses = zip(*rows, strict=True)
     delay, loss = _range_text(delays_ms), _range_text([100.0 * share for share in losses])
     steps = f"{counted(len(rows), 'step')} in {times_s[-1]:.10g} s"
