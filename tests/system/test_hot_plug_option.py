@@ -22,7 +22,10 @@ JOINTS = "ankle", "knee", "hip"
 
 @pytest.fixture
 def make_rig(make_rig, tmp_path, monkeypatch):
-    """Reserve ports, then hide that reservation and the robots of other tests."""
+    """Reserve ports, then hide that reservation and the robots of other tests.
+
+    Every robot of the test must use those ports. On others, it would race with the hidden robots.
+    """
 
     def make(*settings):
         rig = make_rig(*settings)
@@ -79,7 +82,9 @@ def test_killed_boards_are_unplugs_that_save_exactly(make_rig):
     assert decmesh("replay", "out").returncode == ExitCode.OK
     assert decmesh("save", "out", "--out=saved.toml").returncode == ExitCode.OK
     assert "not exact" not in Path("saved.toml").read_text()
-    decmesh("run", "saved.toml", "--out=again")
+    port = f"--set=rig.base_port={rig.scenario.rig.base_port}"
+    repeated = decmesh("run", "saved.toml", port, "--out=again")
+    assert repeated.returncode == ExitCode.OK, repeated.stderr
     again = json.loads(Path("again/summary.json").read_text())
     assert again["state_sha256"] == summary()["state_sha256"]
     assert decmesh("replay", "again").returncode == ExitCode.OK

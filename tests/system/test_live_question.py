@@ -9,18 +9,33 @@ from pathlib import Path
 import pytest
 
 from decmesh.cli.endless_run import DAY_S, HOUR_S, run_limit
+from decmesh.launch import rigs
+from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
+from protocol.wire.wiring import rig_of
 from tests.commands import decmesh
 from tests.screen import TIMEOUT_S, decmesh_screen
 from tests.system.rig import eventually, has_ticks
 
 QUESTION = r"No robot is running\. .*\[Y/n\]"
+DEFAULT = rig_of(load("paper"))
 
 
 @pytest.fixture(autouse=True)
-def _no_robots_and_no_browser(tmp_path_factory, monkeypatch):
-    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path_factory.mktemp("xdg")))
-    monkeypatch.setenv("BROWSER", "true")
+def reserved_port(tmp_path_factory, monkeypatch):
+    """Reserve ports above the default ones, then hide all robots and the browser."""
+    folder = tmp_path_factory.mktemp("xdg")
+    above = DEFAULT._replace(base_port=DEFAULT.base_port + rigs.PORT_STRIDE)
+    with rigs.claim_ports(above, folder, name="live") as port, monkeypatch.context() as patch:
+        patch.setenv("XDG_RUNTIME_DIR", str(folder))
+        patch.setenv("BROWSER", "true")
+        yield port
+
+
+def ports_taken_below(port, folder):
+    """Lead the next robot to `port`. On lower ports, it would race with the hidden robots."""
+    lower = DEFAULT._replace(boards=port - DEFAULT.base_port - 1)
+    return rigs.claim_ports(lower, folder, name="hidden robots", here=[])
 
 
 @pytest.mark.parametrize(
@@ -49,11 +64,13 @@ def test_a_script_is_not_asked(tmp_path):
     assert result.stderr.startswith("no robot")
 
 
-def test_the_robot_runs_until_ctrl_c_and_leaves_no_process(tmp_path):
+def test_the_robot_runs_until_ctrl_c_and_leaves_no_process(tmp_path, reserved_port):
     with decmesh_screen("live", columns=80, cwd=tmp_path) as screen:
         screen.wait_for(QUESTION)
-        screen.press(b"\n")
-        screen.wait_for(r"GB per simulated hour.*http://127\.0\.0\.1.*hip \(pid \d+\)")
+        with ports_taken_below(reserved_port, tmp_path):
+            screen.press(b"\n")
+            screen.wait_for(r"GB per simulated hour.*http://127\.0\.0\.1.*hip \(pid \d+\)")
+        assert [entry["base_port"] for entry in rigs.running()] == [reserved_port]
         pids = re.findall(r"\(pid (\d+)\)", screen.text)
         (folder,) = (tmp_path / "runs").glob("paper-*")
         decmesh("resume", "--rig", folder)
