@@ -149,6 +149,11 @@ class Trajectory:
         return self.start_tick + self.ticks
 
     @property
+    def is_excerpt(self) -> bool:
+        """Whether a time range omits part of the recording."""
+        return self.start_tick > 0 or self.ending == EXCERPT
+
+    @property
     def ticks(self) -> int:
         """T: the number of ticks, excluding warm-up."""
         return len(self.torques_nm)

@@ -8,7 +8,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.reading import read_recording
-from decmesh.recording.time_range import EXCERPT, WHOLE_RUN, TimeRange
+from decmesh.recording.time_range import WHOLE_RUN, TimeRange
 from decmesh.report.comparison.differences import differences, run_labels
 from decmesh.report.page import Remark
 from decmesh.tabular.column_statistics import (
@@ -91,7 +91,7 @@ class ReportedRun:
     @property
     def is_excerpt(self) -> bool:
         """Whether the time range omits part of the recording."""
-        return self.start_s > 0.0 or self.ending == EXCERPT
+        return self.recording.trajectory.is_excerpt
 
     def link_name(self, sender: int, receiver: int) -> str:
         """Return the display name of a directed link."""

@@ -40,10 +40,11 @@ OUTCOMES = {Status.PASS: "met", Status.INCONCLUSIVE: "inconclusive", Status.FAIL
 
 def measure_rows(runs: Sequence[RunAnalysis]) -> list[Trait]:
     """Return the outcome of each run, its requirements and its measures."""
+    has_excerpt = any(run.trajectory.is_excerpt for run in runs)
     rows = [
         Trait("verdict", tuple(run.status.name for run in runs)),
         Trait("ending", tuple(map(_ending, runs))),
-        *([Trait("time range", tuple(map(_time_range, runs)))] * any(map(_is_excerpt, runs))),
+        *([Trait("time range", tuple(map(_time_range, runs)))] * has_excerpt),
         *([Trait("warnings", tuple(map(_warnings, runs)))] * any(run.verdicts for run in runs)),
         *_requirement_rows(runs),
         *(_measure_row(name, runs) for name in MOTION),
@@ -66,10 +67,6 @@ def _ending(run: RunAnalysis) -> str:
     end_s = run.trajectory.start_tick * run.trajectory.tick_s + run.ended_s
     ending = "continues after" if run.ending == EXCERPT else f"{one_line(run.ending)} at"
     return f"{ending} {end_s:.10g} s"
-
-
-def _is_excerpt(run: RunAnalysis) -> bool:
-    return run.trajectory.start_tick > 0 or run.trajectory.ending == EXCERPT
 
 
 def _time_range(run: RunAnalysis) -> str:
