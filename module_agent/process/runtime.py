@@ -114,6 +114,7 @@ def _run_sessions(
             except BaseException:
                 ignore_signals()  # A signal must not interrupt the closing of the session.
                 raise
+        connections.abort_all()
 
 
 def _attach_loop(

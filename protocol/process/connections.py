@@ -132,6 +132,15 @@ class Connections:
             if rank >= MUTE_MAX or connection.silent_s >= MUTE_S_MAX:
                 abort(connection)
 
+    def abort_all(self) -> None:
+        """Reset the connections that a closed session has left open.
+
+        Zenoh keeps a connection whose handshake completes while the session closes. The peer would
+        stay connected to the closed session for the whole lease, and never dial its successor.
+        """
+        for connection in self.scan():
+            abort(connection)
+
     def scan(self) -> list[Connection]:
         """Return the connections that are established or being established.
 

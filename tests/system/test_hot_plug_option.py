@@ -11,7 +11,6 @@ import pytest
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.reading import read_recording
 from protocol.process.exit_codes import ExitCode
-from protocol.process.rig_folder import secret_file
 from tests.commands import decmesh
 from tests.system.lan import IMMOVABLE, REALTIME
 from tests.system.rig import TIMEOUT_S, eventually, full_speed, output_of, status_of
@@ -130,13 +129,21 @@ def test_an_in_process_run_is_rejected():
     assert "--hot-plug" in result.stderr
 
 
-def test_the_boards_of_a_killed_plant_wait_for_another(make_rig):
+def test_the_boards_of_a_killed_plant_join_the_next_and_exit_if_none_comes(make_rig):
     rig = make_rig()
     plant, boards = start(rig, "--pace=0.05")
-    secret = secret_file(rig.scenario.rig.base_port).read_text()
+    plant.kill()
+    for board in boards.values():
+        eventually(lambda board=board: "waiting 5 s for another" in output_of(board))
+        board.send_signal(signal.SIGSTOP)  # The next plant may need longer than that to start.
+    plant = rig.start("decmesh", "plant", str(rig.file), "--out=next", "--hot-plug", "--pace=0.05")
+    eventually(lambda: "waiting for" in output_of(plant))
+    for board in boards.values():
+        board.send_signal(signal.SIGCONT)
+    eventually(lambda: "the run begins" in output_of(plant))
+    reach(rig, 1)
     plant.kill()
     assert [board.wait(TIMEOUT_S) for board in boards.values()] == [ExitCode.PEER_LOST] * 3
-    assert secret_file(rig.scenario.rig.base_port).read_text() == secret, "the next plant uses it"
 
 
 @pytest.mark.parametrize("restarts", [True, False])
