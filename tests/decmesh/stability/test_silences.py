@@ -24,6 +24,9 @@ def random_settings(kind, rng):
         settings += [f"bus.kind={rng.choice(('can', 'can-fd', 'rs485'))}", "run.link_frame=compact"]
         settings += [f"bus.every_ticks={rng.choice((1, 2, 5))}"]
         settings += [f"bus.background_load={rng.choice((0.0, 0.3))}"]
+    if kind == "trace":
+        rows = [[row / 50, rng.choice((0, 0, 1, 3)), rng.choice((0, 0, 0.2))] for row in range(9)]
+        settings = [f"link.trace={rows}"]
     if kind == "realtime":
         settings += ["run.mode=realtime"]
         settings += [f"board.{board}.rate_hz={rng.choice((250, 500, 1000))}" for board in range(3)]
@@ -52,7 +55,7 @@ def scenarios(kind):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", ["links", "bus"])
+@pytest.mark.parametrize("kind", ["links", "bus", "trace"])
 def test_it_warns_of_exactly_the_timeouts_that_expire_in_a_run(kind, monkeypatch):
     warned = [any(timeout_warnings(scenario)) for scenario in scenarios(kind)]
     assert warned == [trips(scenario, monkeypatch) for scenario in scenarios(kind)]
@@ -75,3 +78,15 @@ def test_the_suggested_timeout_is_the_shortest_without_a_warning():
 
     assert warnings(7)[0].endswith(f"--set {KEY}=8")
     assert warnings(8) == []
+
+
+@pytest.mark.parametrize("trace", ["[0,0,0],[0.05,0,1],[0.07,0,0]", "[0,0,1],[0.021,0,0]"])
+def test_an_outage_in_a_trace_counts(trace):
+    settings = ["run.duration_s=0.1", f"link.trace=[{trace}]", f"{KEY}=10"]
+    (warning,) = timeout_warnings(load("paper", settings))
+    assert warning.endswith(f"--set {KEY}=21")
+
+
+def test_no_timeout_is_suggested_for_a_starved_link():
+    (warning,) = timeout_warnings(load("paper", ["run.duration_s=0.1", "bus.kind=can", f"{KEY}=9"]))
+    assert "--set" not in warning
