@@ -75,6 +75,14 @@ def changed_sources() -> dict[str, str]:
     }
 
 
+def digest_id() -> str:
+    """Return the checksum of the digest, which changes when an edit is declared as checked."""
+    try:
+        return _checksum(DIGEST_FILE)
+    except OSError:
+        return DELETED
+
+
 def write_digest() -> None:
     """Declare the present sources as checked. One line per file keeps merges simple."""
     current = _checksums(_package_folders())

@@ -20,7 +20,14 @@ from typing import Any, Generic, Self
 
 from decmesh.extras import missing_extra
 from decmesh.failure import FailedError
-from decmesh.launch.cluster_worker import Reply, end_client, result_and_lack, run_task
+from decmesh.launch.cluster_worker import (
+    Reply,
+    end_client,
+    installed_sources,
+    result_and_lack,
+    run_task,
+    with_sources,
+)
 from decmesh.launch.machine_errors import MachineError
 from decmesh.launch.workers import (
     LocalPool,
@@ -60,6 +67,7 @@ class ClusterPool(Generic[Work, Result]):
             line = f"cannot connect to the Dask scheduler at {scheduler}: {error}"
             raise FailedError(ExitCode.NO_NETWORK, line) from error
         self._work, self._scheduler = work, scheduler
+        self._remote_work = partial(with_sources, installed_sources(), work)
         self._pending: dict[Any, Work] = {}
         """Submitted tasks whose results are outstanding, by future."""
         self._done = SimpleQueue[Any]()
@@ -117,7 +125,7 @@ class ClusterPool(Generic[Work, Result]):
             raise _lost_connection() from error
         for task in islice(todo, max(0, TASKS_PER_THREAD * max(1, threads) - len(self._pending))):
             # With pure=False, Dask does not reuse the result of a task with equal arguments.
-            work = partial(run_task, self._client.id, self._work)
+            work = partial(run_task, self._client.id, self._remote_work)
             future = self._client.submit(work, task, pure=False)
             self._pending[future] = task
             future.add_done_callback(self._done.put)

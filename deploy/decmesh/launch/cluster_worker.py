@@ -8,13 +8,15 @@ serves one client, until that client ends or leaves it idle.
 import threading
 from collections.abc import Callable
 from contextlib import ExitStack
-from functools import partial
+from functools import cache, partial
 from operator import is_
 from typing import Any, NamedTuple
 
 from decmesh.failure import FailedError
 from decmesh.launch.machine_errors import MachineError, machine_checked
 from decmesh.launch.workers import LocalPool
+from protocol.checked_sources import changed_sources, digest_id
+from protocol.edits import Edits, active_edits, edits_text
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
 from protocol.robot.scenario import ScenarioError
@@ -31,6 +33,31 @@ class Reply(NamedTuple):
     lack: str | None = None
     """See `Observed.lack`."""
     error: FailedError | None = None
+
+
+class Sources(NamedTuple):
+    """The revision of the simulation in an installation."""
+
+    digest: str
+    edits: Edits
+
+
+def installed_sources() -> Sources:
+    """Return the sources that a new process runs."""
+    return Sources(digest_id(), active_edits(changed_sources()))
+
+
+_child_sources = cache(installed_sources)
+
+
+def with_sources(expected: Sources, work: Callable[[Any], Any], task: object) -> Any:
+    """Return a task's result. Raises `MachineError` if the client has other sources."""
+    if (found := _child_sources()) == expected:
+        return work(task)
+    names = {name for name, _ in found.edits.items() ^ expected.edits.items()}
+    difference = edits_text(names) if names else "the revision of the simulation"
+    line = f"decmesh differs from yours in {difference}; install the same sources on all workers"
+    raise MachineError(ExitCode.BAD_INPUT, line)
 
 
 def result_and_lack(work: Callable[[Any], Any], task: object) -> tuple[Any, str | None]:

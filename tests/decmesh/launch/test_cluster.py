@@ -69,6 +69,14 @@ def test_a_file_that_only_the_worker_lacks_is_an_error(address, tmp_path):
     assert error.value.code == 2
 
 
+def test_a_worker_without_an_edit_of_the_client_is_an_error(address, tmp_path, monkeypatch):
+    edited = cluster.installed_sources()._replace(edits={"protocol/wire/frames.py": "1"})
+    monkeypatch.setattr(cluster, "installed_sources", lambda: edited)
+    with pytest.raises(MachineError, match=r"Dask worker.*frames\.py") as error:
+        outcomes(address, custom_file(tmp_path, "pass"))
+    assert error.value.code == 2
+
+
 def test_an_overdue_pool_ends_its_running_task(address, tmp_path):
     begun = tmp_path / "begun"
     file = custom_file(tmp_path, "pass", f"os.mkdir({str(begun)!r}); time.sleep(1e6)")
