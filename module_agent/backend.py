@@ -13,9 +13,19 @@ from module_agent.firmware.board_in_c import C_AVAILABLE, BoardInC
 from module_agent.firmware.calling_board import CallingBoard
 from module_agent.firmware.config import BoardConfig
 from protocol.edits import BACKEND_VARIABLE as BACKEND_VARIABLE  # noqa: PLC0414 - part of the interface
-from protocol.edits import board_edits, edits_text
+from protocol.edits import board_edits, edits_text, is_edited
 
 T = TypeVar("T")
+CHIP_HOST_SOURCES = (
+    "module_agent/firmware/links/link_model.py",
+    "module_agent/firmware/links/link_receiver.py",
+    "protocol/robot/link_faults.py",
+    "protocol/robot/random_hash.py",
+)
+"""The links of a chip with mailbox firmware, which the host simulates in Python.
+
+No other edit reaches that chip, so the C board stands in for it in a replay.
+"""
 
 
 class BackendChoice(NamedTuple):
@@ -80,7 +90,8 @@ def _obstacle(config: BoardConfig) -> str | None:
         return f"{BACKEND_VARIABLE}=python is set"
     if not C_AVAILABLE:
         return "the C extension is not built"
-    if edits := board_edits():
+    edits = board_edits()
+    if edits and (not config.has_mailbox_firmware or is_edited(*CHIP_HOST_SOURCES)):
         return f"the C board lacks {edits_text(edits)}"
     if unsupported := _unsupported_features(config):
         return f"no C support for {', '.join(unsupported)}"

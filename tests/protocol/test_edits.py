@@ -19,8 +19,11 @@ from decmesh.scenario.load import load
 from decmesh.studies.consensus import network
 from decmesh.studies.consensus.run import grid
 from decmesh.studies.consensus.variants import Variant
-from module_agent.assembly import assemble, build_board
+from decmesh.sweep import journal
+from module_agent.assembly import assemble, build_board, build_native_board
+from module_agent.backend import CHIP_HOST_SOURCES
 from module_agent.firmware.board_in_c import BoardInC
+from module_agent.firmware.config import board_config
 from plant_server.body import articulated, body, runge_kutta
 from protocol import checked_sources, edits
 from protocol.arithmetic import functions, portable
@@ -49,7 +52,7 @@ def test_the_digest_is_installed():
 
 
 def test_every_listed_source_exists():
-    for source in (*BOARD, *PLANT):
+    for source in (*BOARD, *PLANT, *CHIP_HOST_SOURCES):
         assert (ROOT / source).exists() or (ROOT / "deploy" / source).exists(), source
 
 
@@ -165,6 +168,43 @@ def test_only_the_edited_side_falls_back(pretend, file, boards):
 def test_a_replay_names_an_edit_on_either_side(pretend, facts, local, named):
     pretend(local)
     assert edit_cause(facts) is None if named is None else named in edit_cause(facts)
+
+
+@pytest.mark.parametrize(
+    ("mode", "emulated", "named"),
+    [("processes", [], "knee"), ("twin", ["hip"], "hip"), ("twin", [], None)],
+)
+def test_a_replay_names_the_boards_that_an_edit_did_not_reach(pretend, mode, emulated, named):
+    pretend({ELECTION: "1"})
+    facts = {"mode": mode, "edits": {ELECTION: "1"}, "backends": {"ankle": "Python", "knee": "C"}}
+    cause = edit_cause(facts, emulated)
+    assert cause is None if named is None else f"of {named} ran without" in cause
+
+
+@needs_c
+@pytest.mark.parametrize(("file", "in_c"), [(ELECTION, True), (CHIP_HOST_SOURCES[0], False)])
+def test_the_stand_in_of_a_chip_has_only_the_edits_of_its_links(pretend, file, in_c):
+    """Otherwise its recording would lack the messages that a replay adds."""
+    pretend({file: "1"})
+    board = build_native_board(board_config(load("cortex-m"), "knee"), 1, 1)
+    assert isinstance(board, BoardInC) == in_c
+
+
+def test_a_journal_drops_the_results_from_before_an_edit_that_is_now_checked(tmp_path, monkeypatch):
+    def found():
+        with journal.Journal(tmp_path) as stored:
+            return stored.find("key")
+
+    monkeypatch.setattr(checked_sources, "DIGEST_FILE", digest := tmp_path / "digest")
+    digest.write_text(f"1 {ELECTION}")
+    (tmp_path / journal.JOURNAL).touch()
+    with journal.Journal(tmp_path) as stored:
+        stored.write("key", {"energy_j": 1.5})
+    assert found() == {"energy_j": 1.5}
+    digest.write_text(f"2 {ELECTION}")
+    assert found() is None
+    monkeypatch.setattr(journal, "RELEASE", "a later one")
+    assert found() == {"energy_j": 1.5}
 
 
 def test_only_valid_origins_are_recorded():

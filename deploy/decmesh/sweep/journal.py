@@ -10,6 +10,7 @@ from typing import Any, Self
 from decmesh.failure import FailedError, writing
 from decmesh.launch.folders import CLAIM, new_folder
 from decmesh.launch.machine_errors import is_stored_error
+from protocol.checked_sources import digest_id
 from protocol.process.exit_codes import ExitCode
 from protocol.process.rig_folder import try_lock
 from protocol.version import RELEASE
@@ -17,6 +18,7 @@ from protocol.version import RELEASE
 JOURNAL = "runs.jsonl"
 DIGEST = "digest"
 WRITER = "written_by"
+SOURCES = "checked_sources"
 FORMAT = 1
 Entry = dict[str, Any]
 _LOCKS: list[int] = []
@@ -70,8 +72,9 @@ class Journal:
     """Stored results by key. A context manager; raises `FailedError` if the file is unusable."""
 
     def __init__(self, folder: Path) -> None:
-        """Load the journal, skipping damaged lines and stored errors of the machine."""
+        """Load the journal, without damaged or outdated lines and stored errors of the machine."""
         self.folder = folder
+        self._sources = digest_id()
         self._path = folder / JOURNAL
         self._entries: dict[str, Entry] = {}
         with writing(self._path):
@@ -86,8 +89,17 @@ class Journal:
     def _load(self, entry: object, *, is_result: bool) -> None:
         if isinstance(entry, dict) and isinstance(writer := entry.pop(WRITER, {}), dict):
             _check_format(self._path, writer)
-            if is_result and isinstance(key := entry.pop(DIGEST, None), str):
+            is_usable = is_result and not self._is_outdated(writer)
+            if is_usable and isinstance(key := entry.pop(DIGEST, None), str):
                 self._entries[key] = entry
+
+    def _is_outdated(self, writer: dict[str, Any]) -> bool:
+        """Return whether this release wrote an entry before an edit that now counts as checked.
+
+        No key shows such an edit. Other releases have other sources, but give the same results.
+        """
+        sources = writer.get(SOURCES, self._sources)
+        return bool(writer.get("decmesh") == RELEASE and sources != self._sources)
 
     def __enter__(self) -> Self:
         return self
@@ -106,7 +118,7 @@ class Journal:
     def write(self, key: str, entry: Entry) -> None:
         """Append an entry and flush it."""
         self._entries[key] = entry
-        writer = {"decmesh": RELEASE, "format": FORMAT}
+        writer = {"decmesh": RELEASE, "format": FORMAT, SOURCES: self._sources}
         with writing(self._path):
             self._file.write(json.dumps({DIGEST: key, **entry, WRITER: writer}) + "\n")
             self._file.flush()

@@ -1,15 +1,18 @@
 """Edits of the simulation as the cause of a replay that differs."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
-from plant_server.spool.facts import BOARD_EDITS, EDITS
+from plant_server.spool.facts import BACKENDS, BOARD_EDITS, EDITS
 from protocol.edits import active_edits, board_edits, edits_id, edits_text
 from protocol.process.streams import one_line
 
 
-def edit_cause(facts: Mapping[str, Any]) -> str | None:
-    """Return a message if a run and this process differ in their edits."""
+def edit_cause(facts: Mapping[str, Any], emulated: Sequence[str] = ()) -> str | None:
+    """Return a message if a run and this process differ in their edits.
+
+    `emulated` names the joints whose chips ran mailbox firmware.
+    """
     recorded, local = facts.get(EDITS, {}), active_edits()
     causes = []
     if names := recorded.keys() - local.keys():
@@ -22,6 +25,16 @@ def edit_cause(facts: Mapping[str, Any]) -> str | None:
     boards = facts.get(BOARD_EDITS, {})
     if joints := [joint for joint, edit in boards.items() if edit not in explained]:
         causes.append(f"the firmware of {', '.join(joints)} had an edit that this replay lacks")
-    if not causes:
-        return None
-    return f"likely cause: {one_line('; '.join(causes)):.600}; replay with the sources of the run"
+    if causes:
+        return f"{_line('; '.join(causes))}; replay with the sources of the run"
+    unreached = [*emulated]
+    if facts.get("mode") == "processes":  # A board may come from another installation.
+        in_c = [joint for joint, backend in facts.get(BACKENDS, {}).items() if backend == "C"]
+        unreached += [joint for joint in in_c if joint not in (*boards, *emulated)]
+    if unreached and (edits := board_edits()):
+        return _line(f"the firmware of {', '.join(unreached)} ran without {edits_text(edits)}")
+    return None
+
+
+def _line(cause: str) -> str:
+    return f"likely cause: {one_line(cause):.600}"

@@ -204,7 +204,8 @@ def verify(
             result.fixes = Origin(head.facts).fixes(head.scenario, events)
         elif stored:
             result.difference = stored.finish(max(0, overview.ticks))
-        result.edit = edit_cause(overview.last.facts) if result.mismatches else None
+        cause = edit_cause(overview.last.facts, result.emulated)
+        result.edit = cause if result.mismatches else None
     return result
 
 
