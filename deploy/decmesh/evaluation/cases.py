@@ -10,7 +10,7 @@ from decmesh.sweep.journal import Entry
 from decmesh.sweep.runner import Experiment
 from protocol.robot.scenario import Scenario
 
-RULES = 10
+RULES = 11
 """Part of each journal key. Increase it when a stored result could differ from a new one."""
 
 

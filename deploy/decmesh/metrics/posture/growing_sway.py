@@ -4,8 +4,10 @@ The run is cut at each command and at each board that joins, leaves or fails, be
 rise after any of them. Each remaining stretch is divided into windows of one second, or of one
 period while a periodic stimulus acts. Sway grows if the peak error per window
 
-- reaches `LARGE_RAD` and `LARGE_RATIO` times the peak of two earlier consecutive windows, or
-- rises by `STEADY_RATIO` over each of `STEADY_PARTS` equal parts, and ends above `STEADY_RAD`.
+- reaches `LARGE_RAD` and `LARGE_RATIO` times the peak of two earlier consecutive windows,
+- rises by `STEADY_RATIO` over each of `STEADY_PARTS` equal parts, and ends above `STEADY_RAD`, or
+- rises by `FINAL_RATIO` in each of the last `FINAL_WINDOWS`, accelerates, and ends above
+  `STEADY_RAD`. This finds a slow instability that a transient hides from the second rule.
 
 A drifting sensor makes a stable robot lean at a constant rate. Such a straight line counts only
 from `LARGE_RAD` on. Stretches with a changing non-periodic stimulus are not examined.
@@ -40,6 +42,8 @@ from protocol.robot.stimuli import Prts, Sines, Stimulus
 WINDOW_S = 1.0
 LARGE_RAD, LARGE_RATIO = radians(2.0), 4.0
 STEADY_RAD, STEADY_RATIO, STEADY_PARTS = radians(0.1), 1.2, 5
+FINAL_RATIO, FINAL_WINDOWS = 1.1, 8
+"""Random peaks hardly ever rise this many times in a row."""
 STRAIGHT_SHARE = 0.02
 """A line is straight if no sample is further from it than this share of its rise."""
 Change = Command | Admission | Departure | MidwayDeparture | BoardFault
@@ -75,7 +79,9 @@ def growing_sway(run: Trajectory, variables: Sequence[Variable]) -> SwayGrowth |
             continue
         columns = [column[first:end] for column in values_rad]
         peaks_rad = _peaks_rad(columns, _references_rad(run, from_s), size)
-        if windows := large_growth(peaks_rad) or _steady_growth(peaks_rad):
+        whole_rad = peaks_rad[: (end - first) // size]
+        windows = large_growth(peaks_rad) or _steady_growth(peaks_rad) or _final_growth(whole_rad)
+        if windows:
             low, high = windows
             follows = _drifts(run, from_s) and _is_straight(columns)
             if follows and peaks_rad[high] < LARGE_RAD:
@@ -183,3 +189,15 @@ def _steady_growth(peaks_rad: Floats) -> tuple[int, int] | None:
     highest = [int(part[peaks_rad[part].argmax()]) for part in parts]
     rises = all(peaks_rad[b] > STEADY_RATIO * peaks_rad[a] for a, b in pairwise(highest))
     return (highest[0], highest[-1]) if rises and peaks_rad[highest[-1]] >= STEADY_RAD else None
+
+
+def _final_growth(peaks_rad: Floats) -> tuple[int, int] | None:
+    first, last = len(peaks_rad) - 1 - FINAL_WINDOWS, len(peaks_rad) - 1
+    if first < 0 or peaks_rad[last] < STEADY_RAD:
+        return None
+    final_rad = peaks_rad[first:]
+    rises = (final_rad[1:] > FINAL_RATIO * final_rad[:-1]).all()
+    # A straight line from near zero, or the approach to an offset, also rises by these ratios.
+    early_rad, late_rad = np.diff(final_rad[:: FINAL_WINDOWS // 2])
+    accelerates = late_rad > FINAL_RATIO ** (FINAL_WINDOWS // 2) * early_rad
+    return (first, last) if rises and accelerates else None

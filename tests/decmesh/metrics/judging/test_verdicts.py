@@ -69,6 +69,9 @@ SINE = Tilt(0.01, Sines((0.7,), (), 10.0, 0.5, 0))
     [
         (lambda t: 0.05 * np.exp(0.2 * t), [], True),
         (lambda t: 30.0 * np.exp(-3.0 * t) + 0.01 * np.exp(0.6 * t), [], True),
+        (lambda t: 3.0 * np.exp(-8.0 * t) + 0.1 * np.exp(0.25 * t), [], True),
+        (lambda t: 3.0 * np.exp(-8.0 * t) + 0.005 * np.exp(0.25 * t), [], False),
+        (lambda t: 3.0 * np.exp(-8.0 * t) + 0.1 * t, [], False),
         (lambda t: 0.1 * np.exp(0.5 * t), [(0, SINE)], True),
         (lambda t: 5.0 * np.minimum(t, 1.0), [(0, SINE)], False),
         (lambda t: 1e-6 * np.exp(0.5 * t), [], False),
