@@ -33,6 +33,7 @@ IN_MEMORY = "__memory__"
 _SANDBOX_FILES = (__file__, valid_vote.__code__.co_filename, board_modules.__code__.co_filename)
 FAILURES = (Exception, SystemExit)
 """Exceptions that put only the board into the fault state. All others end the process."""
+DEBUGGER_QUIT = "the debugger quit or has no terminal; use breakpoint() with decmesh.run in Python"
 
 
 def fault(code: FaultCode, error: BaseException) -> FaultError:
@@ -48,7 +49,7 @@ def summary(error: BaseException) -> list[str]:
     """Return the exception's message, followed by one line per stack frame, innermost first."""
     details = traceback.TracebackException(type(error), error, _custom_frames(error.__traceback__))
     *_, message = details.format_exception_only()
-    lines = [message.strip()]
+    lines = [DEBUGGER_QUIT if type(error).__name__ == "BdbQuit" else message.strip()]
     calls = [call for call in reversed(details.stack) if call.filename not in _SANDBOX_FILES]
     if isinstance(error, SyntaxError):
         calls = [call for call in calls if not _is_loader(call.filename)]

@@ -138,12 +138,16 @@ def stop_at_end_of_input(
 
     Until then, each input line is passed to `on_line` on a background thread. If `forced`, the
     process has only `STOP_TIMEOUT_S` to clean up. The returned event is set before the stop.
+
+    `sys.stdin` becomes empty. Otherwise `breakpoint()` or `input()` in custom code would wait for
+    ever on the parent's pipe, which no terminal can reach.
     """
-    ended = threading.Event()
+    ended, lifeline = threading.Event(), sys.stdin
+    sys.stdin = open(os.devnull, encoding="utf-8")  # noqa: PTH123, SIM115 - stays open
 
     def watch() -> None:
         partial_line = b""
-        while content := os.read(sys.stdin.fileno(), 1024):
+        while content := os.read(lifeline.fileno(), 1024):
             *lines, partial_line = (partial_line + content).split(b"\n")
             for line in lines:
                 on_line(line.decode("utf-8", "replace"))

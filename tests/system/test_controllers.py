@@ -149,6 +149,19 @@ def test_hanging_controller_is_reported_and_waited_for(
     assert run.events == twin.events, "slowness is not recorded as an event"
 
 
+@pytest.mark.parametrize(
+    ("call", "options", "text"),
+    [("breakpoint()", ["--twin"], "no terminal"), ("input()", [], "EOFError")],
+)
+def test_a_controller_that_reads_standard_input_faults_its_board(
+    tmp_path: Path, call: str, options: list[str], text: str
+) -> None:
+    file = scenario_with_servo(tmp_path, f"{call}\n        return 0.0")
+    result = decmesh("run", file, "--duration", "0.02", *options, "--out", str(tmp_path / "run"))
+    assert result.returncode == ExitCode.FAULTED, result.stderr
+    assert text in " ".join(result.stdout.split())
+
+
 def test_hanging_controller_can_be_stopped(make_rig: Callable[..., Rig], tmp_path: Path) -> None:
     """This also holds if the controller catches every `Exception`."""
     body = "while seen.tick == 100:\n            try: pass\n            except Exception: pass"
