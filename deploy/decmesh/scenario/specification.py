@@ -34,6 +34,8 @@ def misplaced_key(key: str, value: object) -> str | None:
     """Return the fix for a line at the end of a file, which TOML assigns to the last table."""
     if key in TOP_LEVEL_KEYS:
         return f"{key} is a top-level key; move it above the first table"
+    if key == "election":
+        return "all boards run the same election, so set it at the top level"
     if isinstance(value, str) and key in NAMED_KINDS:
         return f"a claim needs the line [{TOLERATE}] above it"
     return None

@@ -172,6 +172,7 @@ def test_a_command_name_gives_the_same_scenario_as_the_existing_event(named, exi
     [
         ('require = ["fell == 0"]', "move it above the first table"),
         ("event = []", "move it above the first table"),
+        ('election = "quorum"', "set it at the top level"),
         ('cut = "1s"', "a claim needs the line [tolerate] above it"),
     ],
 )
