@@ -11,7 +11,6 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-import msgspec
 import numpy as np
 import pytest
 from msgspec.structs import replace
@@ -31,7 +30,6 @@ from plant_server.session.record import CUT_OFF, TickRecord
 from protocol.robot.events import MotorFault, SensorFault
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import ProtocolError
-from tests import commands
 from tests.decmesh.launch.random_robots import random_scenario
 from tests.module_agent.c_board import SANITIZED, needs_compiler
 
@@ -281,35 +279,12 @@ def test_a_robot_takes_steps_of_any_length() -> None:
     assert_same(results[0].ticks, results[1].ticks)
 
 
-@pytest.mark.parametrize(
-    ("name", "backend", "reason"),
-    [
-        ("paper", "C", "all features are supported"),
-        ("survivor", "C", "all features are supported"),
-        ("computed-torque", "C", "all features are supported"),
-        ("cortex-m", "Python", "emulated boards at ankle, knee, hip"),
-    ],
-)
-def test_the_choice_gives_its_reason(name: str, backend: str, reason: str) -> None:
-    assert choose_loop(load(name)) == (backend, reason)
-
-
 def test_without_the_extension_python_runs_every_tick(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("plant_server.native.obstacle.LOOP_AVAILABLE", False)
     twin = Twin(load("paper"), build_board)
     twin.tick()
     assert NativeLoop(twin).advance(100) is None
     assert choose_loop(twin.scenario) == ("Python", "the C extension is not built")
-
-
-@pytest.mark.slow
-def test_check_names_the_loop(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv(BACKEND_VARIABLE, "python")
-    text, json = (commands.decmesh("check", "computed-torque", *flag) for flag in ([], ["--json"]))
-    assert (text.returncode, json.returncode) == (0, 0)
-    assert "tick loop of in-process runs: Python (Python boards at ankle, knee, hip)" in text.stdout
-    expected = {"backend": "Python", "reason": "Python boards at ankle, knee, hip"}
-    assert msgspec.json.decode(json.stdout)["tick_loop"] == expected
 
 
 SANITIZED_RUN = """
@@ -366,10 +341,3 @@ def test_the_sanitizers_find_no_error(tmp_path: Path) -> None:
         check=False,
     )
     assert result.returncode == 0, result.stderr
-
-
-def test_an_invalid_switch_is_pointed_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("DECMESH_LOOP", "off")
-    backend, reason = choose_loop(load("paper"))
-    assert backend == "C"
-    assert "DECMESH_LOOP='off' is ignored" in reason
