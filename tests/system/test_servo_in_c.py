@@ -34,6 +34,7 @@ float law(const decmesh_config *config, const decmesh_servo_input *seen) {
 }
 """
 GAIN = "= seen->kp_nm_rad"
+INTEGRAL = "seen->ki_nm_rad_s * integral;"
 
 
 def test_an_imported_robot_passes_with_its_law_and_fails_with_a_flipped_gain(tmp_path):
@@ -57,11 +58,18 @@ def test_an_imported_robot_passes_with_its_law_and_fails_with_a_flipped_gain(tmp
     assert passed.returncode == ExitCode.OK, passed.stdout
 
     law = tmp_path / "knee/servo.c"
-    assert GAIN in law.read_text()
-    law.write_text(law.read_text().replace(GAIN, "= -seen->kp_nm_rad"))
+    source = law.read_text()
+    assert GAIN in source
+    law.write_text(source.replace(GAIN, "= -seen->kp_nm_rad"))
     failed = command("test knee/robot.toml")
     assert failed.returncode == ExitCode.VIOLATED, failed.stdout
     assert "[fall]" in failed.stdout
+
+    assert INTEGRAL in source  # With this factor, the sway stays below 2° in the follow-up.
+    law.write_text(source.replace(INTEGRAL, f"-0.8f * {INTEGRAL}"))
+    slowly_unstable = command("test knee/robot.toml")
+    assert slowly_unstable.returncode == ExitCode.VIOLATED, slowly_unstable.stdout
+    assert "growing-sway" in slowly_unstable.stdout
 
 
 @pytest.mark.parametrize("options", [[], ["--twin"], ["--rate", "200"]], ids=str)
