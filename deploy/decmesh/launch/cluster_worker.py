@@ -48,6 +48,7 @@ def installed_sources() -> Sources:
 
 
 _child_sources = cache(installed_sources)
+"""A child keeps the code that it has imported, so it reads the sources for its first task only."""
 
 
 def with_sources(expected: Sources, work: Callable[[Any], Any], task: object) -> Any:

@@ -79,7 +79,7 @@ def growing_sway(run: Trajectory, variables: Sequence[Variable]) -> SwayGrowth |
             continue
         columns = [column[first:end] for column in values_rad]
         peaks_rad = _peaks_rad(columns, _references_rad(run, from_s), size)
-        whole_rad = peaks_rad[: (end - first) // size]
+        whole_rad = peaks_rad[: (end - first) // size]  # A partial window rises too little.
         windows = large_growth(peaks_rad) or _steady_growth(peaks_rad) or _final_growth(whole_rad)
         if windows:
             low, high = windows
