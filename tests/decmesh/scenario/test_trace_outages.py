@@ -107,6 +107,76 @@ def test_formats(text: str, samples: list[tuple[float, float, float]]) -> None:
     assert list(read(text).samples) == samples
 
 
+def with_column(name: str, cells: str, delays: str = "1 1 1 1") -> Trace:
+    rows = enumerate(zip(delays.split(), cells.split(), strict=True))
+    return read(f"time_s;delay_ms;{name}\n" + "".join(f"{i};{a};{b}\n" for i, (a, b) in rows))
+
+
+def lost_rows(trace: Trace) -> list[float]:
+    return [sample.time_s for sample in trace.samples if sample.loss]
+
+
+@pytest.mark.parametrize(
+    ("name", "cells"),
+    [
+        ("foot_state", "up up down up"),
+        ("Robot State", "stand_up stand_up sit_down stand_up"),
+        ("motor_status", "ok ok encoder_error ok"),
+        ("grasp_result", "true true false true"),
+        ("base_link_state", "up up down up"),
+        ("gripping_outcome", "ok ok failed ok"),
+        ("net_force_status", "ok ok error ok"),
+    ],
+)
+def test_a_state_of_the_robot_does_not_override_a_delay(name: str, cells: str) -> None:
+    trace = with_column(name, cells)
+    assert lost_rows(trace) == []
+    (note,) = trace.notes
+    assert name in note
+    assert "link_status" in note
+    assert lost_rows(with_column(name, cells, "0 1 0 1")) == [2]
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        *("status", "state", "link_status", "link0_state", "Wi-Fi State", "ping_result"),
+        *("wlan0_link_state", "connection_status", "robot_network_state", "last_ping_outcome"),
+    ],
+)
+def test_a_state_of_the_network_overrides_a_delay(name: str) -> None:
+    assert lost_rows(with_column(name, "up up down up")) == [2]
+
+
+@pytest.mark.parametrize(
+    ("name", "cells", "lost"),
+    [
+        ("error", "0.4 0.2 1.0 -1.0", []),
+        ("error", "0.0 1.0 0.0 0.0", []),
+        ("Err", "0,4 0 1 -1", []),
+        ("error", "4e-3 0 1 inf", []),
+        ("error", "0.4 1.0 timeout 0.0", [2]),
+        ("error", "0 0 1 0", [2]),
+        ("error", "0.0 0.0 refused 0.0", [2]),
+        ("failed", "0.0 0.0 1.0 0.0", [2]),
+    ],
+)
+def test_decimal_errors_are_measurements(name: str, cells: str, lost: list[int]) -> None:
+    trace = with_column(name, cells, "0 1 1 1")
+    assert lost_rows(trace) == lost
+    (note,) = trace.notes
+    assert ("unused" in note) == (not lost)
+
+
+def test_an_unknown_word_is_a_loss_if_no_row_with_it_has_a_delay() -> None:
+    assert lost_rows(with_column("probe_status", "ok busy refused busy", "1 0 0 1")) == [2]
+
+
+def test_a_column_without_a_failure_has_no_note() -> None:
+    assert not with_column("foot_state", "up up up up").notes
+    assert not with_column("error", "0.0 0.0 0.0 0.0").notes
+
+
 def test_notes_name_unused_columns_and_mixed_hosts() -> None:
     unused, hosts = read("time_s,host,ttl,size,rtt_ms\n0,a,64,8,1\n1,b,64,8,1").notes
     assert "'ttl', 'size'" in unused

@@ -11,7 +11,13 @@ from decmesh.tabular.number_table import NumberTable, is_number
 from decmesh.tabular.table_rows import column_key
 from protocol.counts import counted
 
-_STATUS = re.compile(r"(?:\w+_)?(?:status|state|result|outcome)")
+_STATUS = re.compile(r"(?:(?P<prefix>\w+)_)?(?:status|state|result|outcome)")
+_NETWORK = re.compile(
+    r"(?:^|_)(?:wi_?fi|wlan|wireless|radio|eth(?:ernet)?|network|(?:up|down)link|conn(?:ection)?"
+    r"|connectivity|f?ping|icmp|tcp|udp|zenoh|packet)\d*(?:_|$)"
+    r"|^(?:net_link|link|net)_?\d*$"  # Only alone: `base_link` and `net_force` describe the robot.
+)
+_ERROR = re.compile(r"err(?:or)?")
 _SUCCESS = re.compile(
     r"(?:is_|ping_)?(?:ok|success(?:ful)?|succeeded|reachable|alive|up|received|replied|reply)"
 )
@@ -33,31 +39,61 @@ REORDERED_ROWS_MAX = 100
 
 
 def failed_rows(table: NumberTable, delay: int, unused: set[int], notes: list[str]) -> set[int]:
-    """Return the rows that a status column marks as failed. Remove such columns from `unused`."""
+    """Return the rows that a status column marks as failed. Remove such columns from `unused`.
+
+    A log also describes the robot, as in `foot_state`. Such a column never overrides a delay.
+    """
     failed = set[int]()
+    undelayed = {i for i, row in enumerate(table.rows) if not _is_positive(row.cell(delay))}
     for column in sorted(unused):
-        key, name = column_key(table.names[column]), table.names[column]
-        cells = [column_key(row.cell(column)) for row in table.rows]
-        states = {cell: _has_failed(key, cell) for cell in set(cells)}
+        key, name = column_key(table.names[column]), table.names[column][:40]
+        cells = [row.cell(column) for row in table.rows]
+        states = _states(key, set(cells))
         if set(states.values()) == {None}:
             continue
-        rows = {
-            index
-            for index, (cell, row) in enumerate(zip(cells, table.rows, strict=True))
-            if states[cell] or (states[cell] is None and not _is_positive(row.cell(delay)))
-        }
+        marked = {i for i, cell in enumerate(cells) if states[cell]}
+        rows = marked | {i for i in undelayed if states[cells[i]] is None}
         if len(rows) == len(cells):  # No logger measures only failures; it means something else.
             continue
         unused.discard(column)
+        if not _describes_link(key):
+            replies = {cell for i, cell in enumerate(cells) if i not in undelayed}
+            rows = {i for i in rows & undelayed if i in marked or cells[i] not in replies}
         failed |= rows
         if rows:
-            notes.append(f"the column {name[:40]!r} marks {counted(len(rows), 'row')} as lost")
-        if unknown := [c for i, c in enumerate(cells) if states[c] is None and i not in rows and c]:
+            notes.append(f"the column {name!r} marks {counted(len(rows), 'row')} as lost")
+        if ignored := marked - rows:
             notes.append(
-                f"{unknown[0][:40]!r} in the column {name[:40]!r} counts as a reply; write"
-                " 'timeout' for a loss"
+                f"{cells[min(ignored)][:40]!r} in the column {name!r} is not a loss in a row with a"
+                " delay; if the column describes the link, name it link_status"
+            )
+        unknown = [c for i, c in enumerate(cells) if states[c] is None and i not in rows]
+        if _describes_link(key) and (word := next(filter(column_key, unknown), None)):
+            notes.append(
+                f"{word[:40]!r} in the column {name!r} counts as a reply; write 'timeout' for a"
+                " loss"
             )
     return failed
+
+
+def _describes_link(key: str) -> bool:
+    """Return whether the name of a status column has no prefix, or one that names the network."""
+    status = _STATUS.fullmatch(key)
+    return status is None or not status["prefix"] or bool(_NETWORK.search(status["prefix"]))
+
+
+def _states(key: str, cells: set[str]) -> dict[str, bool | None]:
+    """Interpret the distinct cells of a column; all are None if it is not a status column.
+
+    One decimal number makes all numbers of a column `error` measurements, because spreadsheets
+    write 1.0 as 1.
+    """
+    states = {cell: _has_failed(key, column_key(cell)) for cell in cells}
+    if _ERROR.fullmatch(key) and any(map(_is_nonzero_decimal, cells)):
+        numbers = (cell for cell in cells if is_number(cell) or column_key(cell) == "inf")
+        states |= dict.fromkeys(numbers, False)
+        return states if any(states.values()) else dict.fromkeys(cells)
+    return states
 
 
 def _has_failed(key: str, cell: str) -> bool | None:
@@ -78,6 +114,11 @@ def _has_failed(key: str, cell: str) -> bool | None:
 
 def _is_positive(cell: str) -> bool:
     return is_number(cell) and not cell.startswith("-") and bool(cell.strip("0.,"))
+
+
+def _is_nonzero_decimal(cell: str) -> bool:
+    digits = cell.lstrip("+-\N{MINUS SIGN}")
+    return _is_positive(digits) and not digits.isdigit()
 
 
 def several_hosts(table: NumberTable, unused: set[int]) -> Iterator[str]:
