@@ -5,6 +5,7 @@
 2. New files and folders are created as usual, because they replace nothing.
 3. A folder that exists is not removed, and may be created again.
 4. `logging` writes to no file, because the handlers of the first run outlive it.
+5. A symbolic link holds no data, so it is removed and renamed as usual. Rule 1 covers its target.
 
 This replaces the functions of Python that take paths. It does not reach other programs or C code,
 and it leaves alone the threads that were running before.
@@ -84,16 +85,24 @@ class _Copies:
 
     def read(self, function: _Function, path: Any, *rest: Any, **options: Any) -> Any:
         """Redirect a function that only reads a path."""
-        target = self._copies.get(_real(path), path) if self._copies else path
-        return function(target, *rest, **options)
+        if self._copies and (options.get("follow_symlinks", True) or not _is_link(path)):
+            path = self._copies.get(_real(path), path)
+        return function(path, *rest, **options)
 
     def change(self, function: _Function, path: Any, *rest: Any, **options: Any) -> Any:
-        """Redirect a function that changes or removes a file."""
+        """Redirect a function that changes a file."""
         return function(self._writable(path), *rest, **options)
+
+    def remove(self, function: _Function, path: Any, **options: Any) -> Any:
+        """Redirect the removal of a file."""
+        return function(path if _is_link(path) else self._writable(path), **options)
 
     def move(self, function: _Function, source: Any, target: Any, **options: Any) -> Any:
         """Redirect a rename. A copy may be on another file system."""
-        paths = self._writable(source), self._writable(target, copied=False)
+        if _is_link(source):
+            paths = source, target if _is_link(target) else self._writable(target, copied=False)
+        else:
+            paths = self._writable(source), self._writable(target, copied=False)
         return function(*paths, **options) if paths == (source, target) else shutil.move(*paths)
 
     def make_folder(self, function: _Function, path: Any, *rest: Any, **options: Any) -> None:
@@ -106,6 +115,14 @@ class _Copies:
         """Redirect the removal of a folder."""
         if self._is_new(real := _real(path)) or not Path(real).is_dir():
             function(path, *rest, **options)
+
+    def remove_tree(self, function: _Function, path: Any, *rest: Any, **options: Any) -> None:
+        """Redirect `shutil.rmtree`. A folder that stays loses its symbolic links."""
+        self.remove_folder(function, path, *rest, **options)
+        if not _is_link(path):
+            for link in list(filter(_is_link, Path(_real(path)).rglob("*"))):
+                with suppress(OSError):
+                    link.unlink()
 
     def _is_new(self, real: str) -> bool:
         return not self._created.isdisjoint([real, *map(str, Path(real).parents)])
@@ -165,11 +182,12 @@ def _redirects(copies: _Copies) -> Iterator[tuple[dict[Any, Any], str | None, _F
         yield vars(module), "open", copies.open_file
     yield vars(os), "open", copies.open_fd
     yield vars(os), "stat", copies.read
-    yield from ((vars(os), name, copies.change) for name in ("remove", "unlink", "truncate"))
+    yield vars(os), "truncate", copies.change
+    yield from ((vars(os), name, copies.remove) for name in ("remove", "unlink"))
     yield from ((vars(os), name, copies.move) for name in ("rename", "replace"))
     yield vars(os), "mkdir", copies.make_folder
     yield vars(os), "rmdir", copies.remove_folder
-    yield vars(shutil), "rmtree", copies.remove_folder
+    yield vars(shutil), "rmtree", copies.remove_tree
     with suppress(ImportError):
         import sqlite3  # noqa: PLC0415 - Python can be built without it
 
@@ -179,6 +197,10 @@ def _redirects(copies: _Copies) -> Iterator[tuple[dict[Any, Any], str | None, _F
         yield getattr(sys.modules.get(module_name), "__dict__", {}), name, copies.open_file
     numpy_openers = getattr(sys.modules.get("numpy.lib._datasource"), "_file_openers", None)
     yield getattr(numpy_openers, "_file_openers", {}), None, copies.open_file
+
+
+def _is_link(path: Any) -> bool:
+    return os.path.islink(path)  # noqa: PTH114 - accepts bytes
 
 
 def _real(path: Any) -> str:

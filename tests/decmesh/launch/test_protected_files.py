@@ -113,6 +113,79 @@ def test_the_files_of_the_first_run_stay(tmp_path, monkeypatch, write):
     assert (open, os.open, os.stat) == functions
 
 
+def unlinked(link, target):
+    link.unlink(missing_ok=True)
+    link.symlink_to(target)
+
+
+def removed_if_present(link, target):
+    if os.path.lexists(link):
+        os.remove(os.fsencode(link))  # noqa: PTH107
+    link.symlink_to(target)
+
+
+def unlinked_if_link(link, target):
+    if link.is_symlink():
+        link.unlink()
+    link.symlink_to(target)
+
+
+def swapped(link, target):
+    Path("next").symlink_to(target)
+    Path("next").replace(link)
+
+
+def rotated(link, target):
+    if link.is_symlink():
+        link.rename("previous")
+    link.symlink_to(target)
+
+
+def in_cleared_folder(link, target):
+    shutil.rmtree(link.parent)
+    link.parent.mkdir()
+    link.symlink_to(target)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", ["same file", "new file", "dangling", "folder"])
+@pytest.mark.parametrize(
+    "renew", [unlinked, removed_if_present, unlinked_if_link, swapped, rotated, in_cleared_folder]
+)
+def test_a_symbolic_link_can_be_renewed(tmp_path, monkeypatch, renew, kind):
+    def start(run):
+        target = tmp_path / ("log" if kind == "same file" else f"log{run}")
+        if kind == "folder":
+            target.mkdir()
+        elif kind != "dangling":
+            target.write_bytes(b"start")
+        renew(link, target)
+        assert link.readlink() == target
+        (link / "log" if kind == "folder" else link).write_bytes(bytes(run))
+        file = target / "log" if kind == "folder" else target
+        assert file.read_bytes() == bytes(run)
+        return file
+
+    monkeypatch.chdir(tmp_path)
+    link = Path("links/latest")
+    link.parent.mkdir()
+    first = start(1)
+    with protected_files():
+        start(2)
+        assert first.exists()
+    assert first.read_bytes() == bytes(1)
+    assert link.is_symlink()
+
+
+@pytest.mark.slow
+def test_a_symbolic_link_does_not_replace_a_file_of_the_first_run(tmp_path):
+    (tmp_path / "log").write_bytes(b"first")
+    with protected_files():
+        (tmp_path / "next").symlink_to(tmp_path / "other")
+        (tmp_path / "next").replace(tmp_path / "log")
+    assert contents(tmp_path) == {tmp_path / "log": b"first"}
+
+
 @pytest.mark.slow
 def test_a_log_handler_of_the_first_run_writes_nothing(tmp_path):
     with closing(logging.FileHandler(tmp_path / "log")) as handler:
