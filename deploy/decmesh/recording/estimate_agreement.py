@@ -9,6 +9,11 @@ import numpy as np
 from decmesh.tabular.columns import Flags, Floats, Integers
 
 NEVER = -1
+ESTIMATE_ADVICE = (
+    "only the largest candidate counts as agreement; if your rule chooses another, set estimate in"
+    " each vote to the index of the chosen board (in Python: estimate=best.board)"
+)
+"""For a custom rule that reports no estimate, in Python or as a program."""
 
 
 def rounds_to_agree(

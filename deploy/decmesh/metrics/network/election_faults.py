@@ -16,6 +16,9 @@ Each failed election is attributed to the faults of the first group that has one
    observations that left a board without readings.
 
 Pushes and duplicated frames are never named. Faults of one group can share an election.
+
+No fault is named for a unanimous election of a custom rule, whose members all named the one enabled
+board. It failed only by the definition of agreement, which the rule can replace with an estimate.
 """
 
 from collections import Counter, deque
@@ -42,6 +45,7 @@ from decmesh.metrics.injected.faults import (
 from decmesh.metrics.injected.silent_boards import silent_boards
 from decmesh.metrics.network.bus import BusSummary
 from decmesh.recording.epochs import ELECTION_FAULTS, Epochs
+from decmesh.recording.estimate_agreement import ESTIMATE_ADVICE
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.bus_forecast import BusForecast
@@ -142,10 +146,26 @@ def election_failures(
 
     if scenario.spare_links and (down or absences):
         fix = election_remedy(_with_recorded_links(run), after_fault=True)
-    rest, reported = int(failed.unexplained.sum()), [suspect.fault for suspect in breakdowns]
-    unexplained = _unexplained_text(run, rest if failed.counts else None, reported) if rest else ""
-    text = "; ".join(filter(None, [failed.cause_text(), fix or unexplained]))
+    text = failed.text(fix, [suspect.fault for suspect in breakdowns])
     return ElectionFailures(text, is_unprovoked, is_due_to_misses)
+
+
+def _unanimous(run: Trajectory, epochs: Epochs, rows: Integers) -> Flags:
+    """Mark the elections of a custom rule without estimates that all named their only winner."""
+    election = run.scenario.election
+    if election.rule is None:
+        return np.zeros(len(rows), dtype=bool)
+    latch, winner = epochs.latch_tick[rows] - run.start_tick, epochs.enabled[rows].argmax(axis=1)
+    names_winner = (
+        (run.epoch[latch] == epochs.number[rows, None])
+        & (run.round[latch] >= election.rounds)
+        & (run.candidate[latch] == winner[:, None])
+    )
+    if run.estimate is not None:
+        names_winner &= np.isnan(run.estimate[latch])
+    is_decided = (epochs.enabled_boards[rows] == 1) & ~epochs.crashed[rows]
+    unanimous: Flags = is_decided & (names_winner | ~epochs.members[rows]).all(axis=1)
+    return unanimous
 
 
 def _needs_every_frame(scenario: Scenario) -> bool:
@@ -162,7 +182,8 @@ class _FailedElections:
         self._run = run
         self.rows = np.flatnonzero(epochs.failed(run.scenario.election))
         self.unexplained = np.ones(len(self.rows), dtype=bool)
-        self.counts: Counter[Fault] = Counter()
+        self._counts: Counter[Fault] = Counter()
+        self._unanimous = _unanimous(run, epochs, self.rows)
         self._first_tick = epochs.first_tick[self.rows]
         self._latch_tick = epochs.latch_tick[self.rows]
         self._members = epochs.members[self.rows]
@@ -184,8 +205,9 @@ class _FailedElections:
             if suspect.pairs:
                 senders, receivers = self._members[during][:, suspect.pairs].transpose(2, 0, 1)
                 affected = affected & (senders & receivers).any(axis=1)
-            if 0 < (count := int(affected.sum())) <= self._elections_max(suspect):
-                self.counts[fault] += count
+            if 0 < affected.sum() <= self._elections_max(suspect):
+                if count := int((affected & ~self._unanimous[during]).sum()):
+                    self._counts[fault] += count
                 self.unexplained[during] &= ~affected
 
     def attribute_to_misses(self, times: RealtimeTimes | None) -> None:
@@ -228,9 +250,23 @@ class _FailedElections:
         mean = elections * (1.0 - (1.0 - suspect.loss) ** frames)
         return 1.0 + mean + DEVIATIONS_MAX * sqrt(mean)
 
-    def cause_text(self) -> str:
+    def text(self, fix: str, breakdowns: list[Fault]) -> str:
+        """Return the causes, the `fix` or the suspects of the rest, and the advice on estimates."""
+        if self._unanimous.all():
+            return f"all boards named the one enabled board, but {ESTIMATE_ADVICE}"
+        parts = [self._cause_text(), fix]
+        if not fix and (rest := int((self.unexplained & ~self._unanimous).sum())):
+            count = rest if rest < len(self.rows) else None
+            parts.append(_unexplained_text(self._run, count, breakdowns))
+        if count := int(self._unanimous.sum()):
+            parts.append(
+                f"in {count:,}, all boards named the one enabled board, but {ESTIMATE_ADVICE}"
+            )
+        return "; ".join(filter(None, parts))
+
+    def _cause_text(self) -> str:
         """List the faults that explain the most elections, in chronological order."""
-        counts = self.counts
+        counts = self._counts
         if list(counts.values()) == [len(self.rows)]:
             return f"caused by {self._name(next(iter(counts)))}"
         order = attrgetter("first_tick", "end_tick", "name")
@@ -238,7 +274,7 @@ class _FailedElections:
         parts = [f"{count:,} by {self._name(fault)}" for fault, count in shown]
         if others := len(counts) - len(shown):
             parts.append(f"others by {others:,} more")
-        if counts.total() > (~self.unexplained).sum():
+        if counts.total() > (~self.unexplained & ~self._unanimous).sum():
             parts.append("some by several")
         return ", ".join(parts).replace(" by ", " caused by ", 1)
 

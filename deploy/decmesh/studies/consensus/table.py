@@ -1,10 +1,12 @@
 """The tables of `measure consensus`. All but the comparison fit 80 columns."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from textwrap import fill
 
 from rich.table import Table
 from rich.text import Text
 
+from decmesh.recording.estimate_agreement import ESTIMATE_ADVICE
 from decmesh.studies.consensus.run import (
     NEVER,
     ConsensusRow,
@@ -16,6 +18,8 @@ from decmesh.studies.consensus.theory import MeasuredAndExpected, TheoryComparis
 from decmesh.studies.consensus.variants import MAX_CONSENSUS, NO_BUS, USER_FRAME
 from decmesh.studies.labels import loss_label
 from decmesh.studies.tables import titled_table
+
+LEGEND_COLUMNS = 80
 
 
 def rounds_table(rows: Sequence[ConsensusRow]) -> Table:
@@ -147,7 +151,17 @@ def cost_legend(rows: Sequence[ConsensusRow]) -> str:
         lines.append("A step board's frame counts with its data bytes, per link or once on a bus.")
         lines.append("Step boards agree when all name the board with the largest error as leader.")
     lines += [_FAILURE_LEGENDS[heading] for heading in _failure_columns(rows)]
+    if _may_lack_estimates(rows):
+        lines.append(fill(f"Without estimates, {ESTIMATE_ADVICE}.", LEGEND_COLUMNS))
     return "\n".join(lines) + "\n"
+
+
+def _may_lack_estimates(rows: Sequence[ConsensusRow]) -> bool:
+    """Return whether a custom rule has wrong winners, and none of them need have been agreed on."""
+    custom = [row for row in rows if row.frame != USER_FRAME and ":" in row.protocol.split("/")[0]]
+    with_wrong = {row.protocol for row in custom if row.wrong_winner}
+    with_agreed = {r.protocol for r in custom if r.agreed_epochs + (r.wrong_winner or 0) > r.epochs}
+    return bool(with_wrong - with_agreed)
 
 
 def _title(text: str, rows: Sequence[ConsensusRow]) -> str:
