@@ -34,7 +34,7 @@ from protocol.process.miss_causes import rates_of
 from protocol.process.stop_signals import StoppedError
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.link_traces import LinkTraces
-from protocol.robot.scenario import Scenario
+from protocol.robot.scenario import Scenario, with_second_rules
 from protocol.wire.wire_features import ROLL, required_features
 
 SHUTDOWN_TIMEOUT_S = 5.0
@@ -184,7 +184,7 @@ def assemble(
     network: PlantNetwork, scenario: Scenario, options: PlantOptions, writer: SpoolWriter | None
 ) -> PlantRuntime:
     """Build the runtime for a scenario and the command-line options."""
-    config = plant_config(scenario)
+    config, earlier = plant_config(scenario), with_second_rules(scenario)
     enrolment = Enrolment(
         rig=network.rig,
         joints=scenario.joints,
@@ -192,6 +192,7 @@ def assemble(
         digest=scenario.digest,
         features=required_features(scenario),
         dispensable=ROLL.bit if scenario.may_drop_roll else 0,
+        second_rules_digest=None if earlier is None else earlier.digest,
     )
     plant = Plant(config, run_id=enrolment.run_id)
     recorder = None if writer is None else Recorder(writer, enrolment)

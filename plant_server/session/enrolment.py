@@ -6,6 +6,8 @@ Rule 3: incarnations are counted per joint, so they do not depend on the order o
 Rule 4: boards that outlived a previous plant report its run ID. The new run then takes another ID,
         so that no frame of the old run is valid in it.
 Rule 5: before the run begins, a board may lack a `dispensable` feature. The run then omits it.
+Rule 6: a board without version 3 of the fail-operational rules may have the digest of the same
+        scenario with version 2, because it follows that version anyway.
 """
 
 from collections.abc import Callable
@@ -15,7 +17,7 @@ from protocol.robot.scenario import next_run_id, run_id
 from protocol.robot.structure import Adjacency
 from protocol.wire.enrolment import EnrolmentReply, EnrolmentRequest, EnrolmentVerdict
 from protocol.wire.frames import VERSION
-from protocol.wire.wire_features import missing_features
+from protocol.wire.wire_features import THIRD_RULES_BIT, missing_features
 
 
 @dataclass(slots=True)
@@ -44,11 +46,13 @@ class Enrolment:
         digest: bytes,
         features: int = 0,
         dispensable: int = 0,
+        second_rules_digest: bytes | None = None,
     ) -> None:
         self.rig = rig
         self.joints = joints
         self.adjacency = adjacency
         self.digest = digest
+        self._second_rules_digest = second_rules_digest
         self.features = features
         """Mask of the features that boards must declare."""
         self._dispensable = dispensable
@@ -134,10 +138,15 @@ class Enrolment:
         link = self.adjacency[sender].index(receiver)
         return bool(self.seats[sender].links_up >> link & 1)
 
+    def _has_scenario(self, request: EnrolmentRequest) -> bool:
+        if request.scenario_digest == self._second_rules_digest:
+            return not request.features & THIRD_RULES_BIT
+        return request.scenario_digest == self.digest
+
     def _wire_mismatch(self, request: EnrolmentRequest) -> str | None:
         if request.version != VERSION:
             return f"the board uses version {request.version}, the plant version {VERSION}"
-        if request.scenario_digest == self.digest:
+        if self._has_scenario(request):
             return missing_features(self.features & ~self._dispensable, request.features)
         return None
 
@@ -152,7 +161,7 @@ class Enrolment:
             return EnrolmentVerdict.UNKNOWN_JOINT, (
                 f"the board is for joint {request.joint!r}, the body has {', '.join(self.joints)}"
             )
-        if request.scenario_digest != self.digest:
+        if not self._has_scenario(request):
             return EnrolmentVerdict.OTHER_SCENARIO, (
                 f"the board was started with scenario {request.scenario_digest.hex()[:12]},"
                 f" the plant with {self.digest.hex()[:12]}; give both the same file and settings"

@@ -25,12 +25,14 @@ from pathlib import Path
 from typing import IO, Any
 
 from protocol.process.xdg import xdg_folder
-from protocol.robot.scenario import Scenario, canonical, for_boards
+from protocol.robot.scenario import Scenario, canonical, for_boards, with_second_rules
 from protocol.wire.wiring import Rig
 
 USER = "decmesh"
 """The Zenoh user name of all processes. Only the password authenticates them."""
 SECRET_BYTES = 16
+SECOND_RULES_SCENARIO = "board-scenario-rules-2.json"
+"""The name of a file with the result of `with_second_rules`."""
 
 _OPEN = os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 
@@ -106,6 +108,7 @@ def describe_rig(rig: Rig, scenario: str, run_folder: Path | None) -> dict[str, 
 def shared_scenario(scenario: Scenario, *, by_hand: bool) -> Iterator[dict[str, Any]]:
     """Keep a copy of a robot's scenario, and yield the rig file's keys for `decmesh board`.
 
+    Releases up to 0.6.0 read only `board_options`, so that key names a copy that 0.5.0 accepts.
     Raises `OSError`.
     """
     # A subfolder, because every JSON file in the rig folder counts as a rig file.
@@ -113,15 +116,23 @@ def shared_scenario(scenario: Scenario, *, by_hand: bool) -> Iterator[dict[str, 
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(mode=0o700)
     try:
-        file = folder.absolute() / "scenario.json"
-        file.touch(mode=0o600)
-        file.write_bytes(canonical(for_boards(scenario)))
-        entry = {"board_options": ["--scenario", str(file)], "by_hand": by_hand}
+        options = _write_copy(folder / "scenario.json", for_boards(scenario))
+        entry = {"board_options": options, "by_hand": by_hand}
+        if (earlier := with_second_rules(scenario)) is not None:
+            entry["third_rules_options"] = options
+            entry["board_options"] = _write_copy(folder / SECOND_RULES_SCENARIO, earlier)
         with suppress(FileNotFoundError):  # The working directory may have been deleted.
             entry["directory"] = str(Path.cwd())
         yield entry
     finally:
         shutil.rmtree(folder, ignore_errors=True)
+
+
+def _write_copy(file: Path, scenario: Scenario) -> list[str]:
+    """Write a scenario for its owner alone, and return the options that give it to a board."""
+    file.touch(mode=0o600)
+    file.write_bytes(canonical(scenario))
+    return ["--scenario", str(file.absolute())]
 
 
 @contextmanager

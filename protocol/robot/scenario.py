@@ -45,7 +45,7 @@ from protocol.robot.events import (
     check_event,
     with_changes,
 )
-from protocol.robot.failsafe import BASIC, FailsafeSettings
+from protocol.robot.failsafe import BASIC, SECOND, FailsafeSettings
 from protocol.robot.hardware import BOARDS_MAX
 from protocol.robot.leader_events import LeaderEvent
 from protocol.robot.leg_rules import FIRST_LEG_RULES, LegRules
@@ -355,6 +355,16 @@ def for_boards(scenario: Scenario) -> Scenario:
     """Omit the keys that only the plant and the analysis use, and that a board of 0.5.0 rejects."""
     rig = structs.replace(scenario.rig, overridden_controllers=(), leg_rules_origin="default")
     return scenario if rig == scenario.rig else structs.replace(scenario, rig=rig)
+
+
+def with_second_rules(scenario: Scenario) -> Scenario | None:
+    """Return the scenario for a board of 0.5.0, which rejects version 3 of the failsafe rules.
+
+    None if it has an earlier version. The digest differs, so the plant accepts both.
+    """
+    if not scenario.failsafe.operational or scenario.failsafe.rules <= SECOND.rules:
+        return None
+    return structs.replace(for_boards(scenario), failsafe=SECOND)
 
 
 def digest_input(scenario: Scenario) -> bytes:

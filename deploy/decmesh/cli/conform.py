@@ -104,14 +104,13 @@ def _reject_source(command: str) -> None:
 def _build_suite(
     robot: "ScriptedRobot", command: str, tolerance: float, *, timed: bool
 ) -> "ConformanceSuite":
-    from decmesh.conformance.declaration import enrolled_features, in_declared_mode
+    from decmesh.conformance.declaration import for_program
     from decmesh.conformance.firmware import FirmwareSuite, is_firmware
     from decmesh.conformance.suite import ConformanceSuite
 
     if not is_firmware(command):
         run_script = partial(_run_script, _split_command(command))
-        robot = in_declared_mode(robot, partial(enrolled_features, robot, run_script))
-        return ConformanceSuite(robot, run_script, tolerance=tolerance)
+        return ConformanceSuite(for_program(robot, run_script), run_script, tolerance=tolerance)
     if timed:
         message = "an emulated chip has no response time; measure its load with [board.mcu]"
         raise typer.BadParameter(message, param_hint="--within")

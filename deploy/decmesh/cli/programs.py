@@ -99,7 +99,7 @@ def _join_plant(joint: str, selector: Text) -> list[str]:
     address = f"{entry['host']}:{entry['base_port']}"
     log(f"joining the plant at {address} ({entry['scenario']})")
     if "board_options" in entry:
-        options = list(entry["board_options"])
+        options = list(entry.get("third_rules_options", entry["board_options"]))
         enter_board_folder(joint, options[1], Path(entry.get("directory", os.curdir)))
         return options
     if (file := Path(entry["run"]) / SCENARIO).is_file():  # The launcher of an earlier release.

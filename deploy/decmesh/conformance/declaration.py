@@ -2,10 +2,13 @@
 
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 
 from decmesh.conformance.comparison import ScriptRun
 from decmesh.conformance.script import Script
 from decmesh.conformance.script_builders import ScriptedRobot, nominal
+from protocol.robot.failsafe import SECOND
+from protocol.robot.scenario import with_second_rules
 from protocol.wire.enrolment import decode_request
 from protocol.wire.frames import ProtocolError
 from protocol.wire.wire_features import declared_failsafe
@@ -25,6 +28,17 @@ def in_declared_mode(robot: ScriptedRobot, declared: Callable[[], int | None]) -
         return robot
     settings = f'failsafe.mode="{failsafe.mode}"', f"failsafe.rules={failsafe.rules}"
     return ScriptedRobot(robot.source, [*robot.settings, *settings], robot.joint)
+
+
+def for_program(robot: ScriptedRobot, run_script: Callable[[Script], ScriptRun]) -> ScriptedRobot:
+    """Like `in_declared_mode`, for a program. One of 0.5.0 enrols only without version 3."""
+    if with_second_rules(robot.full_scenario) is None:
+        return in_declared_mode(robot, partial(enrolled_features, robot, run_script))
+    if (features := enrolled_features(robot, run_script)) is None:
+        settings = [*robot.settings, f"failsafe.rules={SECOND.rules}"]
+        earlier = ScriptedRobot(robot.source, settings, robot.joint)
+        features = enrolled_features(earlier, run_script)
+    return in_declared_mode(robot, lambda: features)
 
 
 def enrolled_features(
