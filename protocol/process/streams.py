@@ -166,6 +166,12 @@ def guard_streams(*, output_is_result: bool) -> None:
     sys.stderr = _guarded(sys.stderr, errors, "backslashreplace", WrappedText)
 
 
+def is_discarded(stream: TextIO) -> bool:
+    """Return whether a guarded stream discards its output, as after `| head` has ended."""
+    outlet = getattr(getattr(stream, "buffer", None), "raw", None)
+    return isinstance(outlet, Outlet) and outlet.error is not None
+
+
 def unbuffered(stream: TextIO) -> EscapedText:
     """Return a stream of messages on the same descriptor, which a signal handler can use."""
     outlet: Any = Outlet(stream.fileno(), raises=False)

@@ -1,4 +1,4 @@
-"""The command that prints the firmware's output from a recording: `decmesh log`."""
+"""`decmesh log`: the firmware's output or the link frames of a recording."""
 
 from typing import Annotated
 
@@ -17,12 +17,18 @@ def log(
     start: StartOption = None,
     end: EndOption = None,
     *,
+    frames: Annotated[
+        bool, typer.Option("--frames", help="Print the frames between the boards instead.")
+    ] = False,
     as_json: JsonOption = False,
 ) -> None:
-    """Print the text output of the firmware in a recorded run.
+    """Print the text output of the firmware, or the link frames of a run.
 
     Each line has its joint and simulated time. Emulated chips print through
     UART, ITM or semihosting, and host libraries through standard output.
+
+    With --frames, each line has a frame's time, sender and receiver, whether it
+    was delivered, late or lost, and its vote. The robot may still be running.
 
     Example: decmesh log runs/robot-20260101-120000 --joint knee
     """
@@ -30,14 +36,23 @@ def log(
     from decmesh.recording.source import RecordSource
     from module_agent.process.log_display import format_line
 
-    recording = recording or latest_run()
-    source = RecordSource(recording)
-    note_missing_results(recording)
+    if frames:  # A run that ends deletes its spool, so the slow import precedes its opening.
+        from decmesh.cli.frame_log import print_frames
+        from decmesh.cli.running_recording import current_recording
+
+        source = current_recording(recording)
+    else:
+        recording = recording or latest_run()
+        source = RecordSource(recording)
+        note_missing_results(recording)
     joints = source.scenario.joints
     if joint is not None and joint not in joints:
         line = f"unknown joint {joint!r}; the robot has {', '.join(joints)}"
         raise typer.BadParameter(line, param_hint="--joint")
     ticks = time_range(start, end).ticks(source.scenario.run.tick_s)
+    if frames:
+        print_frames(source, ticks, joint, as_json=as_json)
+        return
     entries = (entry for entry in log_lines(source, ticks) if joint in (None, entry.joint))
     if as_json:
         print_json({"lines": [entry._asdict() for entry in entries]})
@@ -49,5 +64,5 @@ def log(
     if not printed:
         terminal.log(
             f"{source.name} has no firmware output for these joints and times;"
-            " only custom firmware that prints has any"
+            " only custom firmware that prints has any; --frames shows the link frames"
         )

@@ -5,7 +5,8 @@
 """
 
 import json
-from collections.abc import Callable, Iterable
+import sys
+from collections.abc import Callable, Iterable, Iterator
 from contextvars import ContextVar
 from pathlib import Path
 from typing import Annotated, Any, TypeVar
@@ -18,7 +19,7 @@ from decmesh.failure import write_failure
 from decmesh.progress import PlainConsole, err
 from decmesh.scenario.key_completion import complete_key
 from decmesh.tabular.json_types import to_json_types
-from protocol.process.streams import printable_json, write_utf8
+from protocol.process.streams import is_discarded, printable_json, write_utf8
 
 Value = TypeVar("Value")
 
@@ -63,6 +64,29 @@ def print_json(value: Any) -> None:
     write_utf8()
     text = json.dumps(to_json_types(value), indent=2, allow_nan=False, ensure_ascii=False)
     print(printable_json(text))
+
+
+def print_json_list(key: str, items: Iterable[Any]) -> None:
+    """Print an object with one list as `print_json` would, but each item at once, on one line."""
+    write_utf8()
+    print_lines(_json_list_lines(key, items))
+
+
+def _json_list_lines(key: str, items: Iterable[Any]) -> Iterator[str]:
+    encode = json.JSONEncoder(allow_nan=False, ensure_ascii=False).encode
+    line, separator = f"{{{encode(key)}: [", ""
+    for item in items:
+        yield line + separator
+        line, separator = f"  {printable_json(encode(to_json_types(item)))}", ","
+    yield from (line, "]}")
+
+
+def print_lines(lines: Iterable[str]) -> None:
+    """Print lines as they are produced, and stop producing them when the reader has gone."""
+    for line in lines:
+        sys.stdout.write(f"{line}\n")
+        if is_discarded(sys.stdout):
+            return
 
 
 def print_table(table: Table, target: PlainConsole = out) -> None:
