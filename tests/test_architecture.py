@@ -35,7 +35,7 @@ ZENOH_CLIENTS = {
 IMPURE_FOLDERS = (*RUNTIME_FOLDERS, "protocol/process/", "plant_server/spool/")
 """All other board, plant and protocol code is pure: its results depend only on its arguments."""
 LAYERS = (
-    ("__main__",),
+    ("__main__", "connection"),
     ("cli",),
     ("live",),
     ("api",),

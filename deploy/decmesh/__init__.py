@@ -11,6 +11,7 @@
     study         run a parameter sweep, and return a `Table`
     measure_consensus
                   measure elections without a body, and return a `Table`
+    connect       read the status of a running robot, and send it commands
     Scenario      build, edit, validate and save a scenario
     Robot         step a simulation tick by tick and inject events
     Result        the data of a run, as arrays
@@ -50,6 +51,7 @@ if TYPE_CHECKING:
         study,
         test,
     )
+    from decmesh.connection import Connection, connect
     from decmesh.controller import (
         BoardConfig,
         Candidate,
@@ -66,6 +68,7 @@ if TYPE_CHECKING:
 __all__ = [
     "BoardConfig",
     "Candidate",
+    "Connection",
     "Controller",
     "Controls",
     "ElectionRule",
@@ -83,6 +86,7 @@ __all__ = [
     "Table",
     "TestResult",
     "Vote",
+    "connect",
     "load",
     "measure_consensus",
     "run",
@@ -110,9 +114,15 @@ def __getattr__(name: str) -> Any:
     if name in controller.__all__:
         return getattr(controller, name)
     _require(NAMES)
-    from decmesh.api import names  # noqa: PLC0415 - only after the check
+    if name in ("Connection", "connect"):
+        from decmesh import connection  # noqa: PLC0415 - only these two need the command line
 
-    value = globals()[name] = getattr(names, name)
+        value = getattr(connection, name)
+    else:
+        from decmesh.api import names  # noqa: PLC0415 - only after the check
+
+        value = getattr(names, name)
+    globals()[name] = value
     return value
 
 

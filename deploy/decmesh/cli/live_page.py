@@ -9,7 +9,7 @@ from typing import Annotated
 import typer
 
 from decmesh.cli.control.faults import RigOption
-from decmesh.cli.page_commands import PageCommands
+from decmesh.cli.control.interpreter import CommandInterpreter
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 
@@ -60,7 +60,7 @@ def live(
         address = control_client.find_rig(rig)
         server = lifecycle.serve(port, PlaceholderSource("Connecting to the robot…"))
         open_browser(server.address)
-        lifecycle.follow(server, address, PageCommands)
+        lifecycle.follow(server, address, CommandInterpreter)
     while True:
         time.sleep(lifecycle.POLL_S)
 

@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 from queue import SimpleQueue
 
-from decmesh.cli.page_commands import PageCommands
+from decmesh.cli.control.interpreter import CommandInterpreter
 from decmesh.cli.run_page import AGAIN
 from decmesh.launch.control_client import LiveError, find_rig
 from decmesh.live.lifecycle import POLL_S, follow, serve, show_recording
@@ -46,7 +46,7 @@ def _show(server: PageServer, folder: Path) -> None:
 
     while not (folder / MCAP).exists():
         try:
-            follow(server, find_rig(str(folder)), PageCommands, release=True, repeat=repeat)
+            follow(server, find_rig(str(folder)), CommandInterpreter, release=True, repeat=repeat)
         except LiveError:  # The plant does not respond yet, or a short run is already over.
             time.sleep(POLL_S)
         else:

@@ -25,6 +25,8 @@ Value = TypeVar("Value")
 
 
 out = PlainConsole()
+COLLECTED_OUTPUT: ContextVar[list[str] | None] = ContextVar("collected_output", default=None)
+"""The list that collects the output of a command from the live page or a script; otherwise None."""
 
 
 def _complete_setting(incomplete: str) -> list[str]:
@@ -61,8 +63,11 @@ def parse_numbers(
 
 def print_json(value: Any) -> None:
     """Print one JSON value. Non-finite numbers become null, and named tuples become objects."""
-    write_utf8()
     text = json.dumps(to_json_types(value), indent=2, allow_nan=False, ensure_ascii=False)
+    if (lines := COLLECTED_OUTPUT.get()) is not None:
+        lines.append(text)
+        return
+    write_utf8()
     print(printable_json(text))
 
 
@@ -111,13 +116,9 @@ def print_dim(line: str) -> None:
     out.print_line(line, style="dim")
 
 
-PAGE_OUTPUT: ContextVar[list[str] | None] = ContextVar("page_answer", default=None)
-"""The list that collects the output of a command sent from the live page; otherwise None."""
-
-
 def print_reply(line: str) -> None:
-    """Print the reply to a control command, or collect it if the live page sent the command."""
-    lines = PAGE_OUTPUT.get()
+    """Print the reply to a control command, or add it to `COLLECTED_OUTPUT`."""
+    lines = COLLECTED_OUTPUT.get()
     if lines is None:
         out.print_line(line)
     else:

@@ -350,17 +350,28 @@ def tools_config(rig: Rig) -> dict[str, Any]:
 
 
 SHARED_CLIENT: ContextVar[ControlClient | None] = ContextVar("shared", default=None)
-"""The connection shared by all commands that are entered on the live page."""
+"""The connection shared by all commands of the live page or of a script."""
+
+
+def rig_for(selector: str | None) -> Rig:
+    """Return the shared client's robot, or else the selected one. Raises `LiveError`."""
+    shared = SHARED_CLIENT.get()
+    if shared is None:
+        return find_rig(selector)
+    if selector is not None and find_rig(selector).endpoint(0) != shared.rig.endpoint(0):
+        line = f"--rig {selector} is not the connected robot, {describe_rig(shared.rig)}; omit it"
+        raise LiveError(ExitCode.BAD_INPUT, line)
+    return shared.rig
 
 
 @contextmanager
 def client_for(selector: str | None) -> Iterator[ControlClient]:
     """Yield the shared client, or a new one for the selected robot. Raises `LiveError`."""
-    shared = SHARED_CLIENT.get()
+    rig, shared = rig_for(selector), SHARED_CLIENT.get()
     if shared is not None:
         yield shared
         return
-    with ControlClient(find_rig(selector)) as client:
+    with ControlClient(rig) as client:
         yield client
 
 

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from decmesh.cli.page_commands import PageCommands
+from decmesh.cli.control.interpreter import CommandInterpreter
 from decmesh.failure import FailedError
 from decmesh.live.page_sources import PlaceholderSource
 from decmesh.live.server import PAGE, Download, PageServer, Request, command_response
@@ -106,13 +106,13 @@ def test_port_in_use_is_reported_with_a_fix(client: Client) -> None:
         ("", "empty command"),
         ("decmesh push 40", "Invalid value: '40'"),
         ("cut", "Missing argument 'link'."),
-        ("run paper", "No such command 'run'."),
-        ("status", "No such command 'status'."),
+        ("run paper", "'run' does not act on a running robot"),
+        ("status", "'status' does not act on a running robot"),
         ("sensor knee stuck --of nose", "Invalid value for '--of'"),
         ("push '40N", "No closing quotation"),
     ],
 )
 def test_invalid_command_gets_the_command_line_error(command: str, message: str) -> None:
     """Commands that do not control a running robot are also rejected."""
-    commands = PageCommands(None)  # type: ignore[arg-type] # These fail before reaching a robot.
+    commands = CommandInterpreter(None)  # type: ignore[arg-type] # These fail before reaching a robot.
     assert command_response(commands, command)["refused"].startswith(message)

@@ -83,6 +83,9 @@ def swap(
     _send_for_segment(segment, lambda link, _com_m: Swap(link, *properties), rig, as_json=as_json)
 
 
+ALL = (load, unload, swap)
+
+
 def _load(
     mass_kg: float, segment: str | None, point: str | None, rig: str | None, *, as_json: bool
 ) -> None:

@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from decmesh.cli.control.faults import RigOption
-from decmesh.cli.terminal import JsonOption, out, print_json
+from decmesh.cli.terminal import JsonOption, print_json, print_reply
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 
@@ -30,12 +30,12 @@ def cable_loss(
     Example: decmesh cable-loss 20% ankle-knee
     """
     from decmesh.launch import cable_loss as cables
-    from decmesh.launch.control_client import find_rig, rig_file_entry
+    from decmesh.launch.control_client import rig_file_entry, rig_for
     from decmesh.launch.namespaces import NET, Hosts
     from decmesh.launch.processes import SCENARIO
     from protocol.process.scenario_loader import load
 
-    address = find_rig(rig)
+    address = rig_for(rig)
     description = rig_file_entry(address)
     hosts = None
     if description.get("run") and address.host.startswith(f"{NET}.") and os.geteuid() == 0:
@@ -52,5 +52,4 @@ def cable_loss(
     if as_json:
         print_json({"cables": names, "loss": losses[0].probability})
     else:
-        line = f"{100 * losses[0].probability:.12g} % packet loss on {', '.join(names)}"
-        out.print(line, markup=False, highlight=False)
+        print_reply(f"{100 * losses[0].probability:.12g} % packet loss on {', '.join(names)}")

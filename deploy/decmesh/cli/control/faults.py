@@ -9,7 +9,7 @@ import typer
 from rich.table import Table
 
 from decmesh.cli.options.quantities import parse_share, parse_time
-from decmesh.cli.terminal import PAGE_OUTPUT, JsonOption, log, out, print_json, print_reply
+from decmesh.cli.terminal import COLLECTED_OUTPUT, JsonOption, log, out, print_json, print_reply
 from decmesh.failure import FailedError
 from decmesh.launch.status import render_status
 from decmesh.scenario.pushes import directed_push
@@ -189,7 +189,7 @@ def delay(
                 f"delay {time!r} must be 0 to {DELAY_TICKS_MAX * tick_ms:g} ms"
             )
         for note in timing.notes("delay", 1e3 * delay_s):
-            (log if PAGE_OUTPUT.get() is None else print_reply)(note)
+            (log if as_json or COLLECTED_OUTPUT.get() is None else print_reply)(note)
         return events.LinkChange(pairs, {"delay_ticks": float(ticks)})
 
     send_command(command, rig, duration, as_json=as_json)

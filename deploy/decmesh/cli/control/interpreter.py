@@ -1,0 +1,69 @@
+"""Execution of the command lines that the live page and `decmesh.connect` send.
+
+Both can do only the things that the command line can. All three therefore share one parser, and the
+plant orders and records their commands alike.
+"""
+
+import shlex
+from typing import TYPE_CHECKING
+
+import typer
+
+from decmesh.cli.control import body, cable, faults, pace, stimuli
+from decmesh.cli.terminal import COLLECTED_OUTPUT
+from decmesh.failure import FailedError
+from protocol.process.exit_codes import ExitCode
+
+if TYPE_CHECKING:
+    from decmesh.launch.control_client import ControlClient
+
+PROGRAM = "decmesh"
+COMMANDS = {
+    command.__name__.replace("_", "-"): command
+    for command in (*faults.EVENT_COMMANDS, cable.cable_loss, *stimuli.ALL, *body.ALL, *pace.ALL)
+}
+"""The commands that act on a running robot, by name."""
+
+
+class CommandInterpreter:
+    """A callable that executes command lines over one control connection."""
+
+    def __init__(self, client: "ControlClient") -> None:
+        self.client = client
+        app = typer.Typer(add_completion=False)
+        settings = {"ignore_unknown_options": True, "help_option_names": []}
+        for name, command in COMMANDS.items():
+            app.command(name, context_settings=settings)(command)
+        self._group = typer.main.get_command(app)
+
+    def __call__(self, command_line: str) -> str:
+        """Execute one command and return its output. Raises `FailedError`."""
+        from decmesh.cli.options.option_errors import usage_message
+        from decmesh.launch.control_client import SHARED_CLIENT
+
+        argv = _arguments(command_line)
+        lines: list[str] = []
+        client_token, output_token = SHARED_CLIENT.set(self.client), COLLECTED_OUTPUT.set(lines)
+        try:
+            self._group.main(argv, prog_name=PROGRAM, standalone_mode=False)
+        except typer.TyperException as error:
+            raise FailedError(ExitCode.BAD_INPUT, " ".join(usage_message(error).split())) from error
+        finally:
+            SHARED_CLIENT.reset(client_token)
+            COLLECTED_OUTPUT.reset(output_token)
+        return "; ".join(lines)
+
+
+def _arguments(command_line: str) -> list[str]:
+    """Split a line that starts with one of `COMMANDS`. Raises `FailedError`."""
+    try:
+        argv = shlex.split(command_line)
+    except ValueError as error:
+        raise FailedError(ExitCode.BAD_INPUT, f"{error} in {command_line!r}") from error
+    argv = argv[1:] if argv[:1] == [PROGRAM] else argv
+    if not argv:
+        raise FailedError(ExitCode.BAD_INPUT, "empty command; enter e.g. push 40N")
+    if argv[0] not in COMMANDS:
+        line = f"{argv[0]!r} does not act on a running robot; choose from {', '.join(COMMANDS)}"
+        raise FailedError(ExitCode.BAD_INPUT, line)
+    return argv
