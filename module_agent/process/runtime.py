@@ -2,7 +2,7 @@
 
 import json
 import sys
-from contextlib import AbstractContextManager, closing, nullcontext
+from contextlib import AbstractContextManager, ExitStack, closing, nullcontext
 from typing import TYPE_CHECKING, Any, NoReturn
 
 import zenoh
@@ -12,6 +12,7 @@ from module_agent.custom import sandbox
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import EnrolmentTimeoutError, FinishedError
 from module_agent.process.datagram_sessions import DatagramSessions
+from module_agent.process.dialler import close_session
 from module_agent.process.lockstep import BoardLockstepLoop
 from module_agent.process.native_ticks import tick_server
 from module_agent.process.network import BoardNetwork, LockstepInbox, new_boot
@@ -97,7 +98,7 @@ def _run_sessions(
         boot = new_boot() if loop is None else loop.membership.network.boot
         with restarted_when_stuck():
             session, problem = _join(config, rig)
-        with closing(DatagramSessions(session)) if rig.datagram else session as sessions:
+        with closing(DatagramSessions(session)) if rig.datagram else _closing(session) as sessions:
             try:
                 loop = _attach_loop(loop, session, config, rig, boot=boot, problem=problem, gdb=gdb)
                 loop.membership.network.connections = connections
@@ -115,6 +116,13 @@ def _run_sessions(
                 ignore_signals()  # A signal must not interrupt the closing of the session.
                 raise
         connections.abort_all()
+
+
+def _closing(session: zenoh.Session) -> ExitStack:
+    """Close a session on exit. A timeout is no error: a subscriber may have stopped reading."""
+    stack = ExitStack()
+    stack.callback(close_session, session)
+    return stack
 
 
 def _attach_loop(
