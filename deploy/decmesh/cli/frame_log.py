@@ -55,8 +55,13 @@ def _content(frame: LoggedFrame) -> str:
         return "no vote"
     text = "silent" if vote.silent else f"{vote.candidate or '?'} {vote.urgency_rad:.4g} rad"
     if vote.payload:
-        text += f", payload {' '.join(f'{value:.7g}' for value in vote.payload)}"
+        text += f", payload {' '.join(map(_number, vote.payload))}"
     return f"epoch {vote.epoch} round {vote.round}: {text}"
+
+
+def _number(value: float) -> str:
+    """Keep all digits of a whole number, which may be a bit mask, as in a quorum election."""
+    return f"{value:.16g}" if value.is_integer() else f"{value:.6g}"
 
 
 def _noting_missing_content(

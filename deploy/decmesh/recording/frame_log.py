@@ -108,7 +108,8 @@ def _frames(chunk: RecordChunk, sender: int, receiver: int, ticks: range) -> Ite
         tick = message.tick
         if max(tick, 0) not in ticks:
             continue
-        size_bytes, vote, user_frames = message.frame_bytes, None, ()
+        size_bytes, vote = message.frame_bytes, None
+        user_frames: tuple[LoggedUserFrame, ...] = ()
         if has_step_boards:
             sent = chunk.answers[tick - first_tick][sender].frames
             user_frames = tuple(LoggedUserFrame(one.identifier, one.data.hex()) for one in sent)
