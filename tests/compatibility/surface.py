@@ -36,6 +36,7 @@ JSON_COMMANDS = (
     "check surface.toml",
     "run surface.toml --twin --out run",
     "replay run",
+    "log run --frames",
     "export run --to csv --out tables",
 )
 EXPERIMENTS = (

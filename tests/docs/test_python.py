@@ -19,6 +19,8 @@ pytestmark = pytest.mark.slow
 GUIDE, CHAPTER = CHAPTERS / "view.md", CHAPTERS / "reference/python.md"
 NOTEBOOK = CHAPTERS / "push.ipynb"
 ENVIRONMENT = "gymnasium.Env"
+CONNECTION = "decmesh.connect"
+"""This example needs a running robot; `tests/system/test_traffic.py` runs it."""
 
 
 @pytest.fixture(autouse=True)
@@ -50,7 +52,7 @@ def test_examples_print_the_documented_output(
 ) -> None:
     names: dict[str, Any] = {}
     for block, expected in programs():
-        if ENVIRONMENT not in block.text:
+        if ENVIRONMENT not in block.text and CONNECTION not in block.text:
             exec(block.text, names)  # noqa: S102 - trusted code from the manual
             assert re.fullmatch(re.escape(expected).replace("…", ".*"), capsys.readouterr().out)
     saved = tomllib.loads(text_of(folder / "stiffer.toml"))

@@ -42,7 +42,7 @@ SUMMARIES = {
     "tune": "Search for servo gains with which a robot stands and settles quickly.",
     "firmware": "Build Cortex-M firmware and print its sizes.",
     "conform": "Test a board program against the wire specification.",
-    "log": "Print the text output of the firmware in a recorded run.",
+    "log": "Print the text output of the firmware, or the link frames of a run.",
     "live": "Watch a robot in a browser; push it, cut links and unplug boards.",
     "top": "Monitor boards, links and rates in the terminal; press q to quit.",
     "report": "Write an HTML report of a run, or compare several runs.",
