@@ -88,6 +88,11 @@ def assert_agrees_with_the_torque_frames(frames, spool):
     arrived = [frame for frame in frames if frame.status in ("delivered", "late")]
     assert {(f.tick, f.sender, f.receiver): f.late_ticks for f in arrived} == consumed
     assert [frame.tick for frame in frames] == sorted(frame.tick for frame in frames)
+    assert_content_is_that_of_the_senders(frames, scenario, answers)
+
+
+def assert_content_is_that_of_the_senders(frames, scenario, answers):
+    joints = scenario.joints
     for frame in frames:
         torque = answers[frame.tick][joints.index(frame.sender)]
         assert frame.user_frames == tuple((f.identifier, f.data.hex()) for f in torque.frames)
