@@ -129,6 +129,12 @@ def _print_result(outcome: RunOutcome, gate: GateOptions, *, as_json: bool, verb
 
 
 def _print_figures(finished: "FinishedRun", *, as_json: bool, verbose: bool) -> None:
+    from decmesh.metrics.injected.program_faults import unchecked_fault_notes
+
+    run = finished.trajectory
+    # These follow the run, because only its events include the live commands.
+    for note in unchecked_fault_notes(run.scenario, run.events, run.substituted):
+        log(note)
     if as_json:
         print_losses(finished)
         return

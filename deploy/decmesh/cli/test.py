@@ -106,6 +106,7 @@ def _specifications(names: Sequence[str], settings: Sequence[str]) -> "list[Spec
 
 def _specification(name: str, settings: Sequence[str]) -> "Specification":
     from decmesh.acceptance.specification import Specification, reject_resolved
+    from decmesh.metrics.injected.program_faults import unchecked_fault_notes
     from decmesh.scenario.load import load, resolved
     from decmesh.scenario.messages.replaced_lists import replaced_list_notes
     from decmesh.scenario.messages.stimulus_notes import stimulus_notes
@@ -116,7 +117,8 @@ def _specification(name: str, settings: Sequence[str]) -> "Specification":
     reject_resolved(name)
     scenario = load(name, list(settings), lambda _source: False)
     notes = (*replaced_list_notes(name, settings), *stimulus_notes(scenario))
-    for note in (*notes, *requirement_notes(scenario.requirements)):
+    unchecked = unchecked_fault_notes(scenario, ((e.tick, e.command) for e in scenario.events))
+    for note in (*notes, *requirement_notes(scenario.requirements), *unchecked):
         log(note)
     source = read_scenario(name)
     resolved(source, settings, lambda _source: False)  # Applies the settings to the tables.

@@ -13,6 +13,7 @@ import msgspec
 
 from decmesh.metrics.injected.lost_events import LostEvent
 from decmesh.metrics.injected.obstacles import Obstacle
+from decmesh.metrics.injected.program_faults import ignored_fault_warning
 from decmesh.metrics.judging.durations import lasting_end, leader_end
 from decmesh.metrics.judging.follow_up import (
     FACT,
@@ -155,8 +156,10 @@ class RunAnalysis(RunMetrics):
     @cached_property
     def _lost_events(self) -> list[LostEvent]:
         """The events without effect, except for the faults that acted in the follow-up."""
-        follow_up = self.follow_up or FollowUp(0.0)
-        return [lost for lost in lost_events(self) if not follow_up.withdraws(lost)]
+        follow_up, scenario = self.follow_up or FollowUp(0.0), self.trajectory.scenario
+        own = [lost for lost in lost_events(self) if not follow_up.withdraws(lost)]
+        later = follow_up.ignored_faults or ()
+        return own + [ignored_fault_warning(scenario, fault) for fault in later]
 
     @cached_property
     def verdicts(self) -> list[RunVerdict]:

@@ -21,7 +21,7 @@ from plant_server.spool.spool import Spool, read_parts
 from protocol.process.streams import one_line
 from protocol.robot.events import check_event
 from protocol.robot.scenario import Scenario
-from protocol.wire.frames import LinkFrame, ProtocolError, decode
+from protocol.wire.frames import NO_TICK, LinkFrame, ProtocolError, decode
 from protocol.wire.trace import HeardFrame
 
 INVALID = (
@@ -100,7 +100,8 @@ class RecordSource:
     def _span_ns(self, ticks: range) -> range | None:
         if ticks == ALL_TICKS:
             return None
-        ends = ticks.start - MARGIN_TICKS, ticks.stop + MARGIN_TICKS
+        # The check of receipts needs the whole warm-up, which can be longer than the margin.
+        ends = ticks.start - MARGIN_TICKS if ticks.start else NO_TICK, ticks.stop + MARGIN_TICKS
         return range(*(log_time_ns(tick, self.scenario.run.tick_s) for tick in ends))
 
 

@@ -19,6 +19,7 @@ from decmesh.recording.bus_history import BusHistory, BusHistoryBuilder
 from decmesh.recording.chunk import NO_FRAME, RecordChunk, chunked
 from decmesh.recording.election_traffic import ElectionTrafficBuilder
 from decmesh.recording.feet import feet_columns, rows_of
+from decmesh.recording.ignored_faults import IgnoredFault, ReceiptCheck, receipt_check
 from decmesh.recording.mcu_load import McuLoad, McuLoadBuilder
 from decmesh.recording.receipts import RECEIPT_FIELDS, receipt_columns
 from decmesh.recording.sent_fields import SentFields
@@ -122,6 +123,8 @@ class Trajectory:
     """The joints that no board was driving when the run ended."""
     substituted: tuple[str, ...] = ()
     """The joints on which the built-in board stood in for an external program."""
+    ignored_faults: tuple[IgnoredFault, ...] = ()
+    """The links whose faults an external program did not inject."""
 
     def rows(self, block: slice) -> Self:
         """Return a view of consecutive rows, with the state after the last and all events."""
@@ -239,6 +242,7 @@ class TrajectoryBuilder:
         self._bus = BusHistoryBuilder(scenario, ticks)
         self._mcu = McuLoadBuilder(scenario, ticks)
         self._traffic = ElectionTrafficBuilder(scenario, ticks)
+        self._receipts: ReceiptCheck | None = None
         self._opened_ns = 0
         self._facts: dict[str, Any] = {}
         self.end: Outcome | None = None
@@ -247,11 +251,15 @@ class TrajectoryBuilder:
     def add(self, chunk: RecordChunk) -> None:
         """Process the next chunk. Raises ValueError or `ProtocolError` for an invalid frame."""
         records, first, stop = chunk.records, self._ticks.start, self._ticks.stop
+        if not self._facts:  # The first facts show which boards are external programs.
+            self._receipts = receipt_check(self._scenario, records.facts, self._ticks)
         self._facts = records.facts
         self._events += [entry for entry in chunk.events if entry[0] < stop]
         self._mcu.add(chunk)
         self._bus.add(chunk)
         self._traffic.add(chunk)
+        if self._receipts is not None:
+            self._receipts.add(chunk)
         self._support.append([state for at, state in chunk.support.items() if first <= at <= stop])
         for name in feet_columns(self._scenario):
             _check_feet(records, name)
@@ -311,6 +319,7 @@ class TrajectoryBuilder:
             wall_s=end.wall_s,
             undriven=end.undriven,
             substituted=substituted_joints(self._scenario, self._facts),
+            ignored_faults=tuple(self._receipts.findings() if self._receipts else ()),
             support=support,
             start_tick=first,
             mcu=self._mcu.finish(),

@@ -26,6 +26,7 @@ DOUBTS = {
     "substituted-board": Doubt(Category.UNCONFIRMED, "the scenario's own code did not run"),
     "board-death": Doubt(Category.UNCONFIRMED, "a board died"),
     "controller-fault": Doubt(Category.UNCONFIRMED, "a board's code failed"),
+    "ignored-fault": Doubt(Category.UNCONFIRMED, "a program did not inject its link faults"),
     "no-outage": Doubt(Category.UNCONFIRMED, NO_OUTAGE, ("recovery_ms", "failover_ms")),
     "no-left-outage": Doubt(
         Category.UNCONFIRMED, NO_OUTAGE, ("left_recovery_ms", "left_failover_ms")
@@ -55,6 +56,8 @@ def run_doubts(
         "substituted-board": VerdictKind.SUBSTITUTED_BOARD in kinds.difference(allow),
         "board-death": VerdictKind.BOARD_DEATH in kinds,
         "controller-fault": VerdictKind.CONTROLLER_FAULT in kinds,
+        "ignored-fault": bool(run.trajectory.ignored_faults)
+        and VerdictKind.LOST_EVENT not in allow,
         "no-outage": bool(run.ledger.missed_outages),
         **{f"no-{side}-outage": bool(leg.ledger.missed_outages) for side, leg in run.legs.items()},
         "no-end": run.trajectory.ending not in NATURAL_ENDINGS,

@@ -21,6 +21,7 @@ from decmesh.metrics.network.failover import first_open_loss
 from decmesh.metrics.posture.loose_joints import joints_at_limit
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import queued_at_end
+from decmesh.recording.ignored_faults import IgnoredFault
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE
 from protocol.robot.events import Admission, Plug
@@ -73,6 +74,8 @@ class FollowUp(Struct, frozen=True):
     """Only in a test with a fault after the last election: the longer run's required measures."""
     acted_later: tuple[FaultId, ...] = ()
     """The faults that had no effect in the run, but acted after its end."""
+    ignored_faults: tuple[IgnoredFault, ...] | UnsetType = UNSET
+    """Only in a test: the links whose faults a program began to ignore after the end of the run."""
 
     def withdraws(self, lost: LostEvent) -> bool:
         """Return whether a warning is void, because its fault acted after the end of the run."""

@@ -23,6 +23,7 @@ from decmesh.metrics.network.failover import first_open_loss
 from decmesh.metrics.network.time_to_leader import correct_decisions
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import continuation
+from decmesh.recording.ignored_faults import IgnoredFault
 from decmesh.recording.trajectory import Trajectory, simulated
 from module_agent.assembly import CustomParts
 from protocol.process.streams import one_line
@@ -123,6 +124,7 @@ def _simulate(
         next_leader_ticks=tuple(map(_next_leader_tick, *legs)),
         failover_end_ticks=tuple(map(_failover_end_tick, *legs)),
         election_values=(is_test and election_values(metrics, longer)) or UNSET,
+        ignored_faults=_ignored_later(run, longer.trajectory) or UNSET,
     )
 
 
@@ -148,6 +150,13 @@ def _acted_later(own: RunMetrics, longer: RunMetrics) -> tuple[FaultId, ...]:
         fault.id
         for fault in own.ledger.without_effect
         if fault.id in acted and fault.requested.end_tick >= own.trajectory.end_tick
+    )
+
+
+def _ignored_later(own: Trajectory, longer: Trajectory) -> tuple[IgnoredFault, ...]:
+    known = {(fault.sender, fault.receiver) for fault in own.ignored_faults}
+    return tuple(
+        each for each in longer.ignored_faults if (each.sender, each.receiver) not in known
     )
 
 

@@ -76,10 +76,10 @@ class VerdictKind(StrEnum):
     """Several step boards sent one identifier with different data, which collides on a real bus."""
     LOST_EVENT = "lost-event"
     """An event of the scenario was not executed before the run completed, or had no effect.
-    This includes an outage that a board started by hand delayed or shortened. In realtime, it
-    includes a plugged board or module that never drove its joint, a timed fault that began while
-    its module started, a sensor fault that was never sampled, and a link fault that met no
-    frame."""
+    This includes an outage that a board started by hand delayed or shortened, and a link fault
+    that an [external program](#link-faults-of-a-program) did not inject. In realtime, it includes a
+    plugged board or module that never drove its joint, a timed fault that began while its module
+    started, a sensor fault that was never sampled, and a link fault that met no frame."""
     LATE_FAULT = "late-fault"
     """The robot failed in the follow-up, after the end of the run. Without a follow-up: a fault or
     disturbance began [too late](#follow-up) to show its effect."""

@@ -12,6 +12,7 @@ import numpy as np
 
 from decmesh.metrics.injected.faults import part_faults
 from decmesh.metrics.injected.lost_events import LostEvent, event_name, pending_events
+from decmesh.metrics.injected.program_faults import ignored_fault_warning
 from decmesh.metrics.injected.silent_boards import silent_boards
 from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
@@ -96,6 +97,7 @@ def lost_events(metrics: RunMetrics) -> Iterator[LostEvent]:
     """Yield the warnings about events without effect. They keep their fault, unlike `verdicts`."""
     run = metrics.trajectory
     yield from metrics.ledger.lost
+    yield from (ignored_fault_warning(run.scenario, fault) for fault in run.ignored_faults)
     if run.scenario.realtime is not None and run.ending == COMPLETE:
         late_plugs = late_plug_lines(metrics.plugs, run.tick_s)
         for joint, line in chain(late_plugs, early_fault_lines(run, metrics.plugs)):
