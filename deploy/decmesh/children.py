@@ -6,6 +6,9 @@
    for any reason, and the child then stops by itself.
 3. There is only one thread. Output is read by the calls that wait, so a stop signal takes effect
    between two lines.
+4. A child that is started `as_tree` may only be a wrapper, such as `npm start`. Killing or stopping
+   it also ends the processes that it has started. Those that it leaves when it exits by itself are
+   only reported.
 """
 
 import os
@@ -14,9 +17,12 @@ import subprocess
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import IO, Any, NamedTuple, Self
+from typing import IO, TYPE_CHECKING, Any, NamedTuple, Self
 
 from protocol.process.stop_signals import signals_deferred
+
+if TYPE_CHECKING:
+    from decmesh.process_tree import ProcessTree
 
 STOP_TIMEOUT_S = 1.5
 """Time for children to exit after SIGTERM before they are killed."""
@@ -75,6 +81,21 @@ class Child(NamedTuple):
 
     process: subprocess.Popen[bytes]
     outputs: tuple[ChildOutput, ...]
+    tree: "ProcessTree | None" = None
+
+    def poll(self) -> int | None:
+        """Return the exit code, or None if the process is running."""
+        code = self.process.poll()
+        if code is not None and self.tree is not None:
+            self.tree.note_exit()
+        return code
+
+    def wait(self, timeout_s: float) -> None:
+        """Wait for a killed child and its tree. Raises `subprocess.TimeoutExpired`."""
+        if self.tree is not None:
+            self.tree.wait(time.monotonic() + timeout_s)
+        self.process.wait(timeout_s)
+        self.poll()
 
     def orphans(self) -> list[str]:
         """Return "PID (name)" for each other process that is visible in the child's session."""
@@ -106,7 +127,14 @@ class Children:
         return self
 
     def __exit__(self, *_: object) -> None:
-        stop_processes([child.process for child in self.by_name.values()])
+        children = self.by_name.values()
+        trees = [child.tree for child in children if child.tree and child.poll() is None]
+        for tree in trees:
+            tree.update()  # A process that has its own session is found only through its parent.
+        stop_processes([child.process for child in children])
+        for tree in trees:
+            tree.note_exit()
+        _stop_trees(trees)
         for name in list(self.by_name):
             self.remove(name)
         self._selector.close()
@@ -119,6 +147,7 @@ class Children:
         *,
         on_line: LineCallback,
         on_error: LineCallback | None,
+        as_tree: bool = False,
     ) -> int:
         """Start a process and return its PID. Without `on_error` it inherits standard error."""
         process = subprocess.Popen(
@@ -137,12 +166,24 @@ class Children:
         self.by_name[name] = Child(process, outputs)
         for output in outputs:
             self._selector.register(output.stream, selectors.EVENT_READ, output)
+        if as_tree:
+            from decmesh.process_tree import ProcessTree  # noqa: PLC0415 - a slow import
+
+            self.by_name[name] = Child(process, outputs, ProcessTree(process.pid))
         return process.pid
+
+    def kill(self, name: str) -> None:
+        """Kill a child, with its tree if it has one."""
+        child = self.by_name[name]
+        if child.tree is None:
+            child.process.kill()
+        else:
+            child.tree.kill()
 
     def exit_code(self, name: str) -> int | None:
         """Return a child's exit code after reading its last output, or None if it is running."""
         child = self.by_name[name]
-        code = child.process.poll()
+        code = child.poll()
         if code is not None:
             self._drain(child)
         return code
@@ -199,6 +240,20 @@ class Children:
             remaining = DRAIN_BYTES_MAX
             while not output.ended and remaining > 0 and (count := output.read()):
                 remaining -= count
+
+
+def _stop_trees(trees: Sequence["ProcessTree"]) -> None:
+    """End the processes of stopped children. They get time to exit, before and after SIGTERM."""
+
+    def remaining() -> list["ProcessTree"]:
+        deadline_s = time.monotonic() + STOP_TIMEOUT_S
+        return [tree for tree in trees if not tree.wait(deadline_s)]
+
+    for tree in remaining():
+        tree.terminate()
+    for tree in remaining():
+        tree.kill()
+    remaining()
 
 
 def stop_processes(processes: Sequence[subprocess.Popen[Any]]) -> None:
