@@ -22,7 +22,7 @@ typedef struct {
 typedef struct { /* The arguments of `serve`, as borrowed references. */
   board_t *board;
   long long deadline_ns;
-  PyObject *has_no_arrivals, *take_arrival, *buffers, *puts, *sent;
+  PyObject *has_no_arrivals, *take_arrival, *buffers, *histories, *puts, *sent;
   timing_t timing;
   PyObject *read_usage, *put_timing; /* None instead of the publisher leaves reports to Python. */
 } block_t;
@@ -67,8 +67,10 @@ static bool deliver_frame(const block_t *block, int link, PyObject *sample, PyOb
     return false;
   long long tick = board_hear(block->board, link, (const uint8_t *)PyBytes_AS_STRING(payload),
                               (size_t)PyBytes_GET_SIZE(payload));
-  Py_DECREF(payload);
-  return timing_arrived(&block->timing, link, tick, arrived_ns);
+  PyObject *appended = PyObject_CallFunction(PyTuple_GET_ITEM(block->histories, link), "((LN))",
+                                             (long long)block->board->now.about.tick, payload);
+  Py_XDECREF(appended);
+  return appended != NULL && timing_arrived(&block->timing, link, tick, arrived_ns);
 }
 
 /* `LockstepInbox.deliver`. Returns false if an exception is set. */
@@ -171,12 +173,13 @@ static PyObject *run_block(server_t *server, const block_t *block) {
 static bool has_valid_links(const block_t *block) {
   Py_ssize_t links = (Py_ssize_t)block->board->file->neighbours.count;
   bool valid = PyTuple_GET_SIZE(block->buffers) == links &&
+               PyTuple_GET_SIZE(block->histories) == links &&
                PyTuple_GET_SIZE(block->puts) == links + 1 &&
                PyTuple_GET_SIZE(block->timing.arrivals) == links;
   for (Py_ssize_t i = 0; valid && i < links; i++)
     valid = PyDict_Check(PyTuple_GET_ITEM(block->buffers, i));
   if (!valid)
-    PyErr_SetString(PyExc_ValueError, "expected two buffers and one publisher per link");
+    PyErr_SetString(PyExc_ValueError, "expected three buffers and one publisher per link");
   return valid;
 }
 
@@ -184,10 +187,11 @@ static PyObject *server_serve(PyObject *self, PyObject *arguments) {
   server_t *server = (server_t *)self;
   PyObject *capsule;
   block_t block;
-  if (!PyArg_ParseTuple(arguments, "OL(OO)O!O!O!O&(OO)", &capsule, &block.deadline_ns,
+  if (!PyArg_ParseTuple(arguments, "OL(OO)O!O!O!O!O&(OO)", &capsule, &block.deadline_ns,
                         &block.has_no_arrivals, &block.take_arrival, &PyTuple_Type, &block.buffers,
-                        &PyTuple_Type, &block.puts, &PyList_Type, &block.sent, take_timing,
-                        &block.timing, &block.read_usage, &block.put_timing))
+                        &PyTuple_Type, &block.histories, &PyTuple_Type, &block.puts, &PyList_Type,
+                        &block.sent, take_timing, &block.timing, &block.read_usage,
+                        &block.put_timing))
     return NULL;
   block.board = PyCapsule_GetPointer(capsule, BOARD_CAPSULE);
   if (block.board == NULL || !has_valid_links(&block))

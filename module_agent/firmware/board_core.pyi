@@ -54,6 +54,7 @@ class TickServer:
         deadline_ns: int,
         queue: tuple[Callable[[], bool], Callable[[], object]],
         buffers: tuple[dict[_Item, int], ...],
+        histories: tuple[Callable[[tuple[int, bytes]], None], ...],
         puts: tuple[Callable[[bytes], None], ...],
         sent: list[tuple[bytes, ...]],
         timing: tuple[object, ...],

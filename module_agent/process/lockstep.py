@@ -26,9 +26,10 @@ from module_agent.process.watchdog import Watchdog
 from protocol.process.exit_codes import ExitCode
 from protocol.process.machine import UsageMeter, clock_id
 from protocol.wire.enrolment import EnrolmentReply
-from protocol.wire.frames import ProtocolError, Reason, encode
+from protocol.wire.frames import LinkFrame, ProtocolError, Reason, encode
 from protocol.wire.mcu import Mcu
 from protocol.wire.timing import Timing
+from protocol.wire.user_frames import UserFrames
 from protocol.wire.wiring import Rig
 
 if TYPE_CHECKING:
@@ -131,6 +132,8 @@ class BoardLockstepLoop:
         """Discard the pending tick."""
         self.pending_tick = self._early_observation = None
         self.stalls = Stalls()
+        for history in self.inbox.histories:
+            history.arrivals.clear()
 
     def end(self) -> None:
         """Send the remaining timing, load and log reports."""
@@ -286,11 +289,20 @@ class BoardLockstepLoop:
         link = None if pending is None else board.awaited_link()
         if link is None or pending is None:
             return
+        rejection = self.inbox.histories[link].rejection(
+            LinkFrame if self.config.step is None else UserFrames,
+            run_id=board.run_id,
+            boards=self.config.boards,
+            tick=pending,
+        )
         if self.stalls.should_report(link, now_s):
-            membership.report_stall(board, pending, self.config.neighbours[link])
+            membership.report_stall(board, pending, self.config.neighbours[link], rejection)
         if now_s - self.stalls.since_s > LOG_AFTER_S:
-            sender = self.config.neighbour_joints[link]
-            membership.log(f"waiting for {sender}'s frame of tick {pending - 1}")
+            line = f"waiting for {self.config.neighbour_joints[link]}'s frame of tick {pending - 1}"
+            # Under a launcher, the plant prints the rejection on the same terminal.
+            if rejection is not None and membership.by_hand:
+                line += f"; rejected it ({rejection.reason}): {rejection.detail}"
+            membership.log(line)
 
     def _report_stuck(self, where: str) -> None:
         # A halted chip is not stuck, a running one cannot hang, and a host library times out.

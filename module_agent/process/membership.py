@@ -25,6 +25,7 @@ from protocol.wire.datagrams import HANDSHAKE_MS
 from protocol.wire.enrolment import EnrolmentReply
 from protocol.wire.floods import FloodDetector, RejectionCounts
 from protocol.wire.frames import End, ProtocolError, StallReport, decode, encode
+from protocol.wire.rejections import Rejection
 from protocol.wire.wiring import Rig
 
 REQUEST_INTERVAL_S = 0.1
@@ -260,11 +261,15 @@ class Membership:
             self.log(f"the plant's host {plant.host} is unreachable; waiting for the network")
         self._plant_deadline_s = time.monotonic() + PLANT_BACK_WITHIN_S
 
-    def report_stall(self, board: Firmware, tick: int, sender: int) -> None:
+    def report_stall(
+        self, board: Firmware, tick: int, sender: int, rejection: Rejection | None = None
+    ) -> None:
         """Report the sender of a missing frame to the plant, which decides the outcome (S6)."""
-        self.network.report_stall(
-            encode(StallReport(board.run_id, board.incarnation, tick, sender))
-        )
+        report = StallReport(board.run_id, board.incarnation, tick, sender)
+        self.network.report_stall(encode(report))
+        if rejection is not None:  # A plant that lacks the optional fields discards this report.
+            reason, detail = rejection
+            self.network.report_stall(encode(report._replace(reason=reason, detail=detail)))
 
     def report_stuck(self, where: str, pending_tick: int | None) -> None:
         """Log and report that the main thread is stuck. Called on the watchdog's thread."""

@@ -73,6 +73,7 @@ def run_block(
             round(deadline_s * 1e9),
             (events.has_no_arrivals, events.take_arrival),
             inbox.buffers,
+            tuple(history.arrivals.append for history in inbox.histories),
             network.tick_puts,
             sent,
             _timing_state(timing),

@@ -18,6 +18,7 @@ import zenoh
 from module_agent.backend import board_language
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.firmware import Actuation, Firmware
+from module_agent.firmware.links.link_history import LinkHistory
 from module_agent.firmware.timing import BoardTiming
 from module_agent.process.log_display import LogDisplay
 from protocol.edits import board_edits, edits_id
@@ -82,6 +83,8 @@ class LockstepInbox:
         )
         """Each link's frames and arrival times. They are not needed before an observation."""
         self._frames = [*enumerate(self.buffers)]
+        self.histories = tuple(LinkHistory() for _ in range(links))
+        """Each link's latest delivered frames."""
 
     def observation_handler(self) -> "zenoh.handlers.Callback[zenoh.Sample]":
         """Return the callback that enqueues observations."""
@@ -99,7 +102,9 @@ class LockstepInbox:
             for sample in [*frames]:  # Copy atomically, because more can arrive at any time.
                 arrived_ns = frames.pop(sample, None)
                 if arrived_ns is not None:  # None if the watchdog has dropped it meanwhile.
-                    timing.arrived(link, board.receive(link, sample.payload.to_bytes()), arrived_ns)
+                    payload = sample.payload.to_bytes()
+                    self.histories[link].arrivals.append((board.next_tick, payload))
+                    timing.arrived(link, board.receive(link, payload), arrived_ns)
 
     def discard_old_frames(self) -> None:
         """Keep the last two frames of each link: a retransmission has the two latest ticks."""

@@ -16,9 +16,12 @@ from plant_server.process.native_ticks import NativeTicks
 from plant_server.process.network import STALLED, Event
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.pace import Pace
+from plant_server.session.rejections import BlockingFrame, Rejections
 from plant_server.session.silence import Silence
 from protocol.process.stop_signals import signals_deferred
 from protocol.robot.events import DepartureCause, Plug, Unplug
+from protocol.wire.frames import Reason, StallReport
+from protocol.wire.rejections import Rejection
 
 STALL_AFTER_S = 1.0
 HOUSEKEEPING_EVERY_S = 0.02
@@ -69,6 +72,7 @@ class PlantLockstepLoop:
         self._silence = Silence()
         self._stalled: dict[int, int] = {}
         """For each stalled board, the neighbour whose frame it is waiting for."""
+        self._rejections = Rejections(boards.joints)
 
     def step(self) -> None:
         """Wait until the next tick is due, apply its command and run it, or a block of ticks."""
@@ -173,7 +177,8 @@ class PlantLockstepLoop:
                 self._handle_late_boards(now_s)
         events.close_tick()
         self._stalled.clear()
-        boards.watch.late = []
+        self._rejections.clear()
+        boards.watch.late, boards.watch.rejections = [], []
 
     def _do_housekeeping(self) -> None:
         """Record the completed ticks, update the telemetry and check for floods."""
@@ -210,30 +215,55 @@ class PlantLockstepLoop:
             if board not in self._stalled:
                 self._silence.reset(board, time.monotonic())
             self._stalled[board] = frame.sender
+            if frame.reason in tuple(Reason):
+                self._add_link_rejection(board, frame)
             self._waive_orphaned_frames()
+
+    def _add_link_rejection(self, board: int, report: StallReport) -> None:
+        reason, detail = Reason(report.reason), report.detail
+        if reason is Reason.INCARNATION:
+            detail += f" ({self.lockstep.plant.roster.incarnations[report.sender]})"
+        self._rejections.add(board, report.sender, Rejection.of(reason, detail))
 
     def _handle_late_boards(self, now_s: float) -> None:
         """Log the late boards, then retransmit their observations or apply the timeout."""
         lockstep, joints, silence = self.lockstep, self.boards.joints, self._silence
         slow = lockstep.waiting_for
+        blocking = self._blocking_frames(slow)
         if slow and now_s - silence.opened_s >= self._check_every_s:
-            waits = f"tick {lockstep.plant.tick} waits for"
-            self.boards.console.log(f"{waits} {', '.join(joints[board] for board in slow)}")
+            waits = (
+                f"tick {lockstep.plant.tick} waits for {', '.join(joints[each] for each in slow)}"
+            )
+            lines = self.boards.watch.rejections = [frame.text for frame in blocking.values()]
+            self.boards.console.log("; ".join([waits, *lines]))
             self.boards.watch.late = [board for board in slow if board not in self._stalled] or slow
             for board in self.boards.plugs.unplug_queued.intersection(slow):
                 self._unplug_late(board)
-        if self._timeout_s is None:
-            for board in slow:
-                # A claimant would take its predecessor's observation for its own replacement.
-                contested = self.boards.holders.contested(joints[board], now_s)
-                if board not in self._stalled and not contested:
-                    self._network.observe(board, lockstep.observation(board))
-            return
-        for board in silence.longer_than(self._timeout_s, slow, now_s):
+        timeout_s = self._timeout_s
+        overdue = [] if timeout_s is None else silence.longer_than(timeout_s, slow, now_s)
+        for board, frame in blocking.items():
+            if frame.is_final or (frame.is_permanent and board in overdue):
+                self.boards.console.send(f"rejected {frame.text}")
+        # The answer to a retransmission shows whether a rejected frame was the board's reply.
+        for board in slow if timeout_s is None else sorted(blocking.keys() - overdue):
+            # A claimant would take its predecessor's observation for its own replacement.
+            contested = self.boards.holders.contested(joints[board], now_s)
+            is_stalled = board in self._stalled and not (
+                board in blocking and blocking[board].is_reply
+            )
+            if not is_stalled and not contested:
+                self._network.observe(board, lockstep.observation(board))
+        for board in overdue:
             if board in self._stalled:
                 self._waive_frame(board)
             elif board in lockstep.waiting_for:
                 self._evict(board)
+
+    def _blocking_frames(self, slow: list[int]) -> dict[int, BlockingFrame]:
+        """Return the rejected frames that keep late boards from completing the tick."""
+        for board, rejection in self.lockstep.take_rejections().items():
+            self._rejections.add(board, board, rejection)
+        return self._rejections.check(slow, self._stalled)
 
     def _waive_frame(self, board: int) -> None:
         """Let a board continue without the frame that it is waiting for."""

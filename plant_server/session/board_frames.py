@@ -16,11 +16,12 @@ def checked_frame(
     """
     frame, out_of_range = receive(kind, payload)
     if frame.run_id != run_id:
-        raise ProtocolError(Reason.RUN, f"run {frame.run_id:08x}")
+        raise ProtocolError(Reason.RUN, f"run_id = {frame.run_id}; expected {run_id}")
     if frame.incarnation != incarnation:
-        raise ProtocolError(Reason.INCARNATION, f"incarnation {frame.incarnation}")
+        detail = f"incarnation = {frame.incarnation}; expected {incarnation}"
+        raise ProtocolError(Reason.INCARNATION, detail)
     if tick is not None and frame.tick != tick:
-        raise ProtocolError(Reason.TICK, f"tick {frame.tick}, not {tick}")
+        raise ProtocolError(Reason.TICK, f"tick = {frame.tick}; expected {tick}")
     if out_of_range is not None:
         raise out_of_range
     return frame

@@ -21,7 +21,16 @@ from plant_server.session.record import TickRecord
 from plant_server.session.telemetry import Failure
 from plant_server.session.termination import late_death
 from protocol.robot.events import DepartureCause, FrameWaived, MidwayUnplug
-from protocol.wire.frames import Observation, ProtocolError, decode, encode
+from protocol.wire.frames import (
+    Observation,
+    ProtocolError,
+    Reason,
+    TorqueFrame,
+    decode,
+    encode,
+    receive,
+)
+from protocol.wire.rejections import Rejection, explain
 from protocol.wire.trace import HeardFrame
 
 
@@ -36,6 +45,8 @@ class Lockstep:
         """The observation of each board in the open tick; empty between two ticks."""
         self._leaving: dict[int, DepartureCause] = {}
         """Boards that left after replying in the open tick, with the reasons."""
+        self._rejected: dict[int, tuple[bytes, ProtocolError]] = {}
+        """The latest rejected reply of each board in the open tick, until it is taken."""
         self.departing: set[int] = set()
         """Unplugged boards that stay on the roster until the next tick has been opened."""
 
@@ -138,6 +149,8 @@ class Lockstep:
             frame = plant.decode_torque(board, payload, plant.tick)
         except ProtocolError as error:
             plant.reject(board, error.reason)
+            if self._observations and not self._repeats_last_reply(board, payload, error):
+                self._rejected[board] = payload, error
             return False
         if self._answers[board] is not None:
             return False
@@ -146,6 +159,17 @@ class Lockstep:
         plant.latest[board] = frame
         plant.telemetry.add(board, frame)
         return True
+
+    def _repeats_last_reply(self, board: int, payload: bytes, error: ProtocolError) -> bool:
+        if error.reason is not Reason.TICK:
+            return False
+        frame, last = receive(TorqueFrame, payload)[0], self.plant.latest[board]
+        return repr(frame) == repr(last)  # The torque may be NaN, which equals nothing.
+
+    def take_rejections(self) -> dict[int, Rejection]:
+        """Return why replies were rejected in the open tick since the last call, by board."""
+        rejected, self._rejected = self._rejected, {}
+        return {board: explain(TorqueFrame, *each) for board, each in rejected.items()}
 
     def is_awaited(self, board: int, payload: bytes) -> bool:
         """Return whether a torque frame is a reply that is still awaited; count it if invalid."""
@@ -168,7 +192,7 @@ class Lockstep:
         """Close the tick: integrate to the next one and return this tick's record."""
         assert None not in self._answers, "a tick is closed when every board has answered"
         record = self.plant.advance(cast("list[bytes]", self._answers))
-        self._observations = {}
+        self._observations, self._rejected = {}, {}
         while self._leaving:
             board = min(self._leaving)
             self.remove(board, self._leaving.pop(board))

@@ -354,9 +354,14 @@ class Plant:
         frame = checked_frame(
             TorqueFrame, payload, self.run_id, self.roster.incarnations[board], tick
         )
-        receipts = len(frame.links)
-        if frame.candidate >= self.size or receipts != len(self.roster.adjacency[board]):
-            raise ProtocolError(Reason.RANGE, f"candidate {frame.candidate}, {receipts} receipts")
+        if frame.candidate >= self.size:
+            detail = f"candidate = {frame.candidate}; expected 0 to {self.size - 1}"
+            raise ProtocolError(Reason.RANGE, detail)
+        if len(frame.links) != (neighbours := len(self.roster.adjacency[board])):
+            detail = (
+                f"length of links = {len(frame.links)}; expected {neighbours}, one per neighbour"
+            )
+            raise ProtocolError(Reason.RANGE, detail)
         for user_frame in frame.frames:
             if (limits := self.config.frame_limits) is None:
                 raise ProtocolError(Reason.MALFORMED, "user frames in a run without step boards")

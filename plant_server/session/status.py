@@ -72,7 +72,7 @@ def status(driver: Lockstep | RealtimeDriver, watch: PlantWatch) -> RobotStatus:
         missing=[joints[board] for board in _missing(plant, watch)],
         unlinked=[joints[board] for board in watch.unlinked],
         begun=watch.begun,
-        instructions=list(plugs.instructions()),
+        instructions=[*plugs.instructions(), *watch.rejections],
         sides=[[joints[board] for board in side] for side in plant.roster.sides()],
         boards=[_board(plant, watch, board) for board in range(len(joints))],
         sensor_faults=_sensor_faults(plant, joints),

@@ -25,6 +25,8 @@ class PlantWatch:
         """The pace of a lockstep run, which clients can pause or change; None in realtime."""
         self.late: list[int] = []
         """Boards for which the open tick has waited long enough to report them."""
+        self.rejections: list[str] = []
+        """A line for each rejected frame that blocks the open tick."""
         self.enrolled: set[int] = set()
         """The enrolled boards, whether admitted to the roster or not."""
         self.begun = True

@@ -181,8 +181,12 @@ def unpack_compact(body: bytes) -> tuple[LinkFrame, ProtocolError | None]:
     election, code = body[0] >> 2 & 7, body[0] & 3
     layout, roll_bytes = _layout(election, code), has_roll(body) * _ROLL.size
     valid = election <= _VOTE + PAYLOAD_MAX and code == _fitting(election, code, roll_bytes)
-    if not valid or len(body) != layout.size + roll_bytes:
-        detail = f"compact link frame of {len(body)} bytes with layout {body[0]:#04x}"
+    if not valid:
+        detail = f"first byte = {body[0]:#04x}; expected a msgpack array or a compact layout"
+        raise ProtocolError(Reason.MALFORMED, detail)
+    if len(body) != layout.size + roll_bytes:
+        size, expected = len(body) + _CRC_BYTES, layout.size + roll_bytes + _CRC_BYTES
+        detail = f"size = {size} bytes; expected {expected} for the compact layout {body[0]:#04x}"
         raise ProtocolError(Reason.MALFORMED, detail)
     values: tuple[Any, ...] = layout.unpack_from(body)
     _, run_id, incarnation, tick, echo_age, sample_age = values[:_HEADER_VALUES]

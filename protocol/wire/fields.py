@@ -47,6 +47,7 @@ class Field(NamedTuple):
     ge: float | None
     le: float | None
     difference: bool
+    max_length: int | None
 
 
 @cache
@@ -72,6 +73,7 @@ def _field(name: str, hint: Any, meta: Meta) -> Field:
         bounds.ge,
         bounds.le,
         extra.get("difference", False),
+        meta.max_length,
     )
 
 

@@ -59,6 +59,7 @@ ECHO_AGE_TICKS_MAX = 255
 """`LinkUse.unheard_ticks` saturates at this value."""
 TEXT_BYTES_MAX = 200
 FAULT_TEXT_BYTES_MAX = 160
+DETAIL_BYTES_MAX = 160
 FAULT_PARTS_MAX = 10
 NO_ESTIMATE = -1.0
 _FINITE: dict[str, Any] = {"ge": -FLOAT64_MAX, "le": FLOAT64_MAX}
@@ -235,12 +236,12 @@ class TorqueFrame(NamedTuple):
 TORQUE_REQUIRED = len(TorqueFrame._fields) - len(TorqueFrame._field_defaults)
 
 
-def truncate_text(text: str) -> str:
+def truncate_text(text: str, bytes_max: int = TEXT_BYTES_MAX) -> str:
     """Truncate a text so that it fits into a frame."""
     encoded = text.encode()
-    if len(encoded) <= TEXT_BYTES_MAX:
+    if len(encoded) <= bytes_max:
         return text
-    return encoded[: TEXT_BYTES_MAX - 3].decode(errors="ignore") + "..."
+    return encoded[: bytes_max - 3].decode(errors="ignore") + "..."
 
 
 class End(NamedTuple):
@@ -260,6 +261,15 @@ class StallReport(NamedTuple):
         int,
         field("index of the board whose frame is missing; the reporter's own index if it hangs"),
     ]
+    reason: Annotated[
+        str, field("optional: why the reporter rejected that frame, as named in section 4")
+    ] = ""
+    detail: Annotated[
+        str,
+        field(
+            f"optional: the field, its value and what was expected; up to {DETAIL_BYTES_MAX} bytes"
+        ),
+    ] = ""
 
 
 class Fault(NamedTuple):
@@ -401,9 +411,12 @@ def is_long(payload: bytes) -> bool:
 def checked_body(payload: bytes) -> bytes:
     """Check size and CRC-32, and return the payload without the CRC."""
     if not CRC_BYTES < len(payload) <= FRAME_BYTES_MAX and not is_long(payload):
-        raise ProtocolError(Reason.SIZE, f"{len(payload)} bytes")
+        detail = f"size = {len(payload)} bytes; expected {CRC_BYTES + 1} to {FRAME_BYTES_MAX}"
+        raise ProtocolError(Reason.SIZE, detail)
     if crc32(payload) != _RESIDUE:
-        raise ProtocolError(Reason.CORRUPT, f"CRC-32 of {len(payload)} bytes does not match")
+        found, expected = payload[-CRC_BYTES:], _crc_bytes(crc32(payload[_BODY]))
+        detail = f"CRC-32 = bytes {found.hex(' ')}; expected {expected.hex(' ')}"
+        raise ProtocolError(Reason.CORRUPT, detail)
     return payload[_BODY]
 
 
@@ -415,7 +428,7 @@ def unseal(payload: bytes) -> tuple[Any, ...]:
 def _elements(body: bytes) -> tuple[Any, ...]:
     try:
         elements = _array.decode(body)
-    except (msgspec.DecodeError, ValueError, OverflowError) as error:
+    except (msgspec.DecodeError, ValueError, OverflowError, RecursionError) as error:
         raise ProtocolError(Reason.MALFORMED, f"not an array: {error}") from error
     if not elements:
         raise ProtocolError(Reason.MALFORMED, "not an array with a version")
@@ -442,6 +455,8 @@ def encode(frame: AnyFrame) -> bytes:
         return encode_torque(frame.sent_fields())
     if isinstance(frame, Observation) and not frame.roll:
         return encode_fields(Observation, frame[:-1])
+    if isinstance(frame, StallReport) and not (frame.reason or frame.detail):
+        return encode_fields(StallReport, frame[: -len(StallReport._field_defaults)])
     return encode_fields(type(frame), frame)
 
 
@@ -507,7 +522,10 @@ def receive(expected: type[Frame], payload: bytes) -> tuple[Frame, ProtocolError
             raise rejection from error
         return out_of_range, rejection
     if isinstance(frame, TorqueFrame) and frame.state not in _STATES_ON_WIRE:
-        return frame, ProtocolError(Reason.RANGE, f"TorqueFrame: state {frame.state} is never sent")
+        states = ", ".join(map(str, sorted(_STATES_ON_WIRE)))
+        return frame, ProtocolError(
+            Reason.RANGE, f"state = {frame.state}; expected one of {states}"
+        )
     if isinstance(frame, Observation) and len(frame.roll) not in (0, len(RollReadings._fields)):
         raise ProtocolError(Reason.MALFORMED, f"Observation: {len(frame.roll)} roll readings")
     return frame, None
@@ -522,7 +540,7 @@ def _diagnose(
     except (msgspec.DecodeError, UnicodeDecodeError):
         version = _elements(body)[0]
         if version != VERSION:
-            detail = f"version {version!r}, expected version {VERSION}"
+            detail = f"version = {version!r:.40}; expected version {VERSION}"
             return None, ProtocolError(Reason.VERSION, detail)
         detail = f"not a {expected.__name__}: {error}"
         return None, ProtocolError(Reason.MALFORMED, detail)

@@ -237,7 +237,7 @@ class RobotStatus(Struct, frozen=True, kw_only=True, omit_defaults=True):
     begun: bool | None = None
     """Whether all boards have connected and the first tick has been opened."""
     instructions: list[str] = field(name="to_do")
-    """Actions required of the user, such as starting a board."""
+    """Actions required of the user, such as starting a board or correcting a rejected frame."""
     sides: list[list[str]]
     """The connected groups of boards; more than one in a leg means that it is partitioned."""
     boards: list[BoardStatus]

@@ -43,7 +43,7 @@ class TimeLimitError(Exception):
 
 
 class _BoardError(Exception):
-    """A board kept the run from beginning."""
+    """A board kept the run from beginning or continuing."""
 
 
 @machine_checked()
@@ -70,8 +70,11 @@ def run_in_processes(run: OwnRun, folder: Path, deadline: float | None, bar: Tic
 
 def _record(scenario: Scenario, folder: Path, deadline: float | None, bar: TickBar) -> RecordSource:
     started_s = time.monotonic()
+    rejections: list[str] = []
 
-    def check_time() -> None:
+    def check_progress() -> None:
+        if rejections:
+            raise _BoardError(rejections[0])
         now_s = time.monotonic()
         if deadline is not None and now_s >= deadline:
             raise TimeLimitError
@@ -83,7 +86,7 @@ def _record(scenario: Scenario, folder: Path, deadline: float | None, bar: TickB
                 f" of {programs} enrols, with decmesh conform"
             )
 
-    watch = LaunchWatch(bar, err.print_line, on_poll=check_time)
+    watch = LaunchWatch(bar, err.print_line, on_poll=check_progress, on_rejection=rejections.append)
     options = ["--patience", f"{TIMEOUT_S:g}s"]
     try:
         code = launch(scenario, folder, twin=False, watch=watch, plant_options=options)

@@ -10,6 +10,7 @@ Lines from the plant, on its standard output:
     kill JOINT        kill the board of a joint
     start JOINT       start a new board; the N-th of its joint, counted from 0
     start JOINT LINE  the same for a socket, with its module (`protocol.robot.modules`)
+    rejected TEXT     a rejected frame blocks the tick, and waiting will not help
 
 Lines to the plant, on its standard input:
 
@@ -74,6 +75,8 @@ class LaunchWatch(NamedTuple):
     """Called when all processes have been started, some time before the first tick."""
     on_poll: Callable[[], None] = lambda: None
     """Called many times per second, even if no process prints. An exception ends the run."""
+    on_rejection: Callable[[str], None] = lambda _line: None
+    """Called repeatedly with the description of a rejected frame that blocks the run for good."""
 
 
 class Processes:
@@ -241,22 +244,25 @@ class Processes:
             # A custom controller may print, so only the lead's output is parsed.
             on_line=self._handle_plant_line if lead else log,
             on_error=log if lead else on_error,
+            as_tree=name in self.scenario.rig.commands,
         )
         roles = (self._lead, *self._boards)
         pin_to_core(pid, roles.index(name), len(roles))
 
     def _handle_plant_line(self, line: str) -> None:
-        """Handle a line from the plant: a progress report or a request to kill or start a board."""
+        """Handle a line from the plant: progress, a rejection, or a request concerning a board."""
         word, argument, *module = line.split()
         if word == "kill":
             self._reported.add(argument)  # The plant requested this exit.
             if child := self.children.by_name.get(argument):  # The user may have started a module.
-                child.process.kill()
+                self.children.kill(argument)
                 self.watch.on_line(f"killed {argument} (pid {child.process.pid})")
         elif word == "start":
             if module:
                 self._modules[argument] = module[0]
             self._restart(argument)
+        elif word == "rejected":
+            self.watch.on_rejection(line.removeprefix("rejected "))
         else:
             self.watch.on_tick(int(word))
             self._under_way = True
@@ -266,9 +272,9 @@ class Processes:
         self._numbers[joint] += 1
         self._reported.discard(joint)
         try:
-            if old := self.children.by_name.get(joint):
-                old.process.kill()  # It may be frozen.
-                old.process.wait(STOP_TIMEOUT_S)
+            if joint in self.children.by_name:
+                self.children.kill(joint)  # It may be frozen.
+                self.children.by_name[joint].wait(STOP_TIMEOUT_S)
                 self.children.remove(joint)
             self._last_errors.pop(joint, None)
             self._start(joint, self._command(joint))

@@ -21,6 +21,7 @@ from protocol.wire.enrolment import (
 from protocol.wire.fields import Field
 from protocol.wire.fields import fields as fields_of
 from protocol.wire.frames import (
+    DETAIL_BYTES_MAX,
     FAULT_TEXT_BYTES_MAX,
     FRAME_BYTES_MAX,
     KINDS,
@@ -103,7 +104,8 @@ def _values(field: Field) -> st.SearchStrategy[Any]:
     if field.type is float:
         return st.floats(field.ge, field.le)
     bytes_max = USER_DATA_BYTES_MAX if field.name == "data" else LONGEST_COMMAND
-    plain = {str: st.text(max_size=40), bytes: st.binary(max_size=bytes_max)}
+    characters_max = 10 if field.name == "detail" else 40  # It shares its frame with another text.
+    plain = {str: st.text(max_size=characters_max), bytes: st.binary(max_size=bytes_max)}
     return plain[field.type] if field.type in plain else _strategy(field.type)
 
 
@@ -314,6 +316,10 @@ def _largest(message: Any) -> Any:
     for field in fields_of(message):
         if field.name == "roll":  # Its size is tested with the reading.
             values.append(())
+        elif message is StallReport and field.type is str:
+            values.append(
+                "x" * DETAIL_BYTES_MAX if field.name == "detail" else max(Reason, key=len)
+            )
         elif field.repeats and field.type in (int, float):
             values.append((field.le,) * 2)
         elif field.type is UserFrame:  # They need the long form, which has its own test.
