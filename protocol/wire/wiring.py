@@ -132,7 +132,9 @@ def _frame_bytes_max(scenario: Scenario) -> int:
     if scenario.bus is not None and scenario.bus.broadcast:
         return BROADCAST_BYTES_MAX
     has_long_frames = scenario.has_step_boards or scenario.spare_links
-    return LONG_FRAME_BYTES_MAX if has_long_frames else FRAME_BYTES_MAX
+    # A program's oversized frame must reach its receiver, which can then name it.
+    has_programs = scenario.rig.commands and scenario.realtime is None
+    return LONG_FRAME_BYTES_MAX if has_long_frames or has_programs else FRAME_BYTES_MAX
 
 
 def plant_session(rig: Rig) -> dict[str, Any]:

@@ -14,6 +14,7 @@ SLOW_S = 4.5
 """Longer than the plant takes to confirm a rejection."""
 CHANGES = {
     "bool": (TorqueFrame, {"enabled": True}),
+    "size": (TorqueFrame, {"links": [[0.0] * 50]}),
     "run": (TorqueFrame, {"run_id": 7}),
     "sign": (LinkFrame, {"urgency": -0.5}),
     "incarnation": (LinkFrame, {"incarnation": 7}),

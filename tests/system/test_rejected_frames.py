@@ -17,6 +17,7 @@ pytestmark = [pytest.mark.processes, pytest.mark.slow]
 FAULTY_HIP = ["{python}", str(Path(__file__).with_name("faulty_hip.py")), "{board}"]
 TEXTS = {
     "bool": "the plant rejected the torque frame of hip (malformed): enabled = True; expected int",
+    "size": "the plant rejected the torque frame of hip (size): size = ",
     "run": "the plant rejected the torque frame of hip (run): run_id = 7; expected ",
     "sign": "knee rejected the link frame of hip (range): urgency = -0.5; expected 0 to 1000000",
     "incarnation": "hip (incarnation): incarnation = 7; expected the one on the roster (1)",
@@ -28,7 +29,7 @@ def own_check(folder, error):
     return api.test("paper", set=settings, out=folder).checks[0]
 
 
-@pytest.mark.parametrize("error", ["bool", "sign"])
+@pytest.mark.parametrize("error", ["bool", "size", "sign"])
 def test_a_permanent_rejection_fails_the_test(tmp_path, error):
     check = own_check(tmp_path, error)
     assert check.status == "fail"

@@ -58,8 +58,9 @@ def run_script(script: Script, command: Sequence[str], folder: Path) -> ScriptRu
         with zenoh.open(config) as session, Children(lines.append) as children:
             harness = _Harness(session, scenario, script.joint, children)
             environment = child_environment(ZENOH_RUNTIME=RUNTIME_THREADS)
-            callbacks = {"on_line": lines.append, "on_error": lines.append}
-            children.start(script.joint, argv, environment, **callbacks)
+            children.start(
+                script.joint, argv, environment, on_line=lines.append, on_error=lines.append
+            )
             replies = harness.run(script)
             harness.end(run_id(scenario.digest))
         return ScriptRun(replies, tuple(harness.response_times_s), lines[-1] if lines else "")
