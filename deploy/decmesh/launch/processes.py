@@ -32,11 +32,17 @@ from decmesh.failure import FailedError, writing
 from decmesh.launch.debugging import GdbTarget
 from decmesh.launch.machine import pin_to_core
 from decmesh.launch.namespaces import Hosts
-from decmesh.launch.programs import NoProgramError, board_command, built_in_command
+from decmesh.launch.programs import (
+    NoProgramError,
+    board_command,
+    built_in_command,
+    earlier_scenario,
+)
 from protocol.process import priority
 from protocol.process.credentials import certificate_problem
 from protocol.process.exit_codes import ExitCode
 from protocol.process.os_errors import DESCRIPTORS_MIN, allow_descriptors
+from protocol.process.rig_folder import SECOND_RULES_SCENARIO
 from protocol.process.stop_signals import STOP_SIGNALS
 from protocol.process.streams import child_environment
 from protocol.robot.scenario import Scenario, canonical, for_boards
@@ -121,6 +127,9 @@ class Processes:
         self._modules: dict[str, str] = {}
         """The line of each socket's latest module."""
         self._last_errors: dict[str, str] = {}
+        self._rejects_rules: set[str] = set()
+        """Joints whose program has named `failsafe.rules` in an error."""
+        self._scenario_files = dict.fromkeys(self._boards, self._board_scenario)
         self._under_way = False
         self._next_check_s = 0.0
 
@@ -179,6 +188,8 @@ class Processes:
             code = None if joint in self._reported else self.children.exit_code(joint)
             if code is None:
                 continue
+            if not self._under_way and self._retry_with_second_rules(joint, code):
+                continue
             self._reported.add(joint)
             if not self._under_way:
                 self._handle_early_exit(joint, code)
@@ -187,6 +198,31 @@ class Processes:
                 self.watch.on_line(f"{joint} crashed with {cause}")
             has_crashed = "--hot-plug" in self.plant_options and code not in STOP_CODES
             self._report_end(joint, f"its process ended with code {code}", crashed=has_crashed)
+
+    def _retry_with_second_rules(self, joint: str, code: int) -> bool:
+        """Start a program again with version 2 of the rules, if it may have rejected version 3.
+
+        No one file gives a board of 0.6.0 version 3 and is valid for a board of 0.5.0. The plant
+        never saw the first process, so the second keeps its number.
+        """
+        file, earlier = self.folder / SECOND_RULES_SCENARIO, earlier_scenario(self.scenario, joint)
+        if earlier is None or self._scenario_files[joint] == file or code < 0 or code in STOP_CODES:
+            return False
+        if self.children.wait(self._lead, PLANT_REACTION_TIMEOUT_S) is not None or self._under_way:
+            return False
+        if joint in self._last_errors and joint not in self._rejects_rules:
+            return False
+        self.watch.on_line(
+            f"{joint} ended with code {code}; starting it again with failsafe.rules = 2,"
+            " which a board of 0.5.0 needs"
+        )
+        with writing(self.folder), atomic_file(file) as output:
+            output.write(canonical(earlier))
+        self._scenario_files[joint] = file
+        self.children.remove(joint)
+        self._last_errors.pop(joint, None)
+        self._start(joint, self._command(joint))
+        return True
 
     def _handle_early_exit(self, joint: str, code: int) -> None:
         """Handle a board's exit before any progress: fail unless the run begins or ends in time."""
@@ -214,7 +250,7 @@ class Processes:
     def _command(self, joint: str) -> list[str]:
         """Return the command that starts the board of a joint. Raises `RunFailedError`."""
         try:
-            command = board_command(self.scenario, joint, file=self._board_scenario)
+            command = board_command(self.scenario, joint, file=self._scenario_files[joint])
         except NoProgramError as error:
             raise RunFailedError(ExitCode.BAD_INPUT, str(error)) from error
         if priority.FLAG in self.plant_options and joint not in self.scenario.rig.commands:
@@ -235,6 +271,8 @@ class Processes:
 
         def on_error(line: str) -> None:
             self._last_errors[name] = line
+            if "failsafe.rules" in line:
+                self._rejects_rules.add(name)
             log(line)
 
         pid = self.children.start(
