@@ -32,6 +32,7 @@ from tests.docs.documents import (
     matches,
     session,
 )
+from tests.ports import in_rig_folder_only
 
 LIMIT_S = 300.0
 MARK = "@@ end of block"
@@ -97,7 +98,7 @@ def script(steps: list[Block], base_port: int, *, shorter: str) -> str:
 def run_blocks(steps: list[Block], folder: Path, *, shorter: str = "") -> list[str]:
     """Run the blocks and return the standard output of each bash block."""
     rig = Rig("document", "127.0.0.1", 17_700, boards=PORTS - 1)
-    with rigs.claim_ports(rig, folder, name="document") as base_port:
+    with in_rig_folder_only(rigs.claim_ports(rig, folder, name="document")) as base_port:
         return _run_script(script(steps, base_port, shorter=shorter), folder)
 
 

@@ -10,6 +10,7 @@ import pytest
 
 from decmesh.launch import rigs
 from decmesh.scenario.load import load
+from tests.ports import in_rig_folder_only
 from tests.system.rig import Rig
 
 
@@ -22,7 +23,8 @@ def make_rig(tmp_path: Path) -> Iterator[Callable[..., Rig]]:
         def make(*settings: str, source: str = "paper") -> Rig:
             folder = tmp_path / f"rig{len(created)}"
             folder.mkdir()
-            placed = claims.enter_context(rigs.claim(load(source, list(settings)), folder))
+            claim = rigs.claim(load(source, list(settings)), folder)
+            placed = claims.enter_context(in_rig_folder_only(claim))
             created.append(Rig(folder, placed))
             return created[-1]
 

@@ -10,6 +10,7 @@ from decmesh.hosts.parts import parts, with_named_hosts
 from decmesh.launch.rigs import claim
 from decmesh.scenario.load import load
 from tests.commands import decmesh
+from tests.ports import in_rig_folder_only
 from tests.system.rig import TIMEOUT_S, twin_digest
 
 SHORT = "run.duration_s=0.3"
@@ -21,7 +22,7 @@ def test_deployed_robot_started_in_reverse_order_matches_the_twin(tmp_path: Path
     unusual_port = (
         f"rig.base_port={20_000 + os.getpid() % 20_000}"  # Avoids other users' robots too.
     )
-    with claim(load("paper", [unusual_port]), tmp_path) as free:
+    with in_rig_folder_only(claim(load("paper", [unusual_port]), tmp_path)) as free:
         settings = [SHORT, "rig.board_host=localhost", f"rig.base_port={free.rig.base_port}"]
         settings += ["rig.security=mtls", f"rig.keys={tmp_path / 'keys'}"]
         options = [word for setting in settings for word in ("--set", setting)]

@@ -14,6 +14,7 @@ from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
 from protocol.wire.wiring import rig_of
 from tests.commands import decmesh
+from tests.ports import in_rig_folder_only
 from tests.screen import TIMEOUT_S, decmesh_screen
 from tests.system.rig import eventually, has_ticks
 
@@ -26,7 +27,8 @@ def reserved_port(tmp_path_factory, monkeypatch):
     """Reserve ports above the default ones, then hide all robots and the browser."""
     folder = tmp_path_factory.mktemp("xdg")
     above = DEFAULT._replace(base_port=DEFAULT.base_port + rigs.PORT_STRIDE)
-    with rigs.claim_ports(above, folder, name="live") as port, monkeypatch.context() as patch:
+    claim = rigs.claim_ports(above, folder, name="live")
+    with in_rig_folder_only(claim) as port, monkeypatch.context() as patch:
         patch.setenv("XDG_RUNTIME_DIR", str(folder))
         patch.setenv("BROWSER", "true")
         yield port

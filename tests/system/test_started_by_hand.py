@@ -11,6 +11,7 @@ from plant_server.spool.spool import read_spool
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import LinkChange
 from tests.commands import decmesh
+from tests.ports import in_rig_folder_only
 from tests.system.rig import TIMEOUT_S, Rig, eventually, output_of, status_of
 
 
@@ -18,7 +19,7 @@ from tests.system.rig import TIMEOUT_S, Rig, eventually, output_of, status_of
 def by_hand(tmp_path, monkeypatch):
     """A robot with free ports and an empty rig folder."""
     scenario = load("paper", [f"rig.base_port={20_000 + os.getpid() % 20_000}"])
-    with rigs.claim(scenario, tmp_path) as placed:
+    with in_rig_folder_only(rigs.claim(scenario, tmp_path)) as placed:
         monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path / "runtime"))
         rig = Rig(tmp_path, placed)
         yield rig

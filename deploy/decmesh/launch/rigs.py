@@ -3,8 +3,10 @@
 1. A robot holds a lock on its rig file while it runs. An unlocked file was left by a killed
    launcher and is ignored.
 2. Launchers register and deregister one at a time, under a lock on the folder. Each skips the ports
-   of all registered robots, open or not, so two launchers never race for a port.
-3. The folder and its files are private to the user (0700, 0600). Symbolic links and files of other
+   of all registered robots, open or not.
+3. A launcher also reserves its ports for the whole machine (`reservations`) before it checks that
+   they are free, so launchers with different folders never race for a port either.
+4. The folder and its files are private to the user (0700, 0600). Symbolic links and files of other
    users are never opened, and files are created atomically.
 """
 
@@ -17,10 +19,13 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from decmesh.children import PIPES
 from decmesh.failure import FailedError
+from decmesh.launch.reservations import PortTakenError, reserve
 from protocol.process.addresses import Address, address_problem, addresses, is_free
 from protocol.process.credentials import delete_credentials, prepare_credentials
 from protocol.process.exit_codes import ExitCode
+from protocol.process.os_errors import DESCRIPTORS_MIN, allow_descriptors
 from protocol.process.rig_folder import (
     describe_rig,
     folder_locked,
@@ -76,8 +81,8 @@ def claim(
     here = [] if apart else _local_processes(scenario)
     # Boards on other machines know only the scenario's ports, so those cannot change.
     fixed = not apart and len(here) <= rig.boards
-    if by_hand:  # The boards may already be running, and listen on their ports.
-        here, fixed = [0], bool(scenario.rig.addresses)
+    if by_hand:
+        fixed = bool(scenario.rig.addresses)
     with claim_ports(
         rig,
         run_folder,
@@ -109,11 +114,13 @@ def claim_ports(
 
     `name` is the scenario name recorded in the rig file. `here` lists the processes that listen on
     this machine; None means all. With `fixed`, only the rig's base port is tried. `scenario` is
-    shared with the boards that the user starts. Raises `NoPortsError`.
+    shared with the boards that the user starts. With `by_hand`, these may already listen on their
+    ports. Raises `NoPortsError`.
     """
     with _rig_folder_errors(), folder_locked(), ExitStack() as stack:
-        all_processes = range(rig.boards + 1)
-        base_port = _free_base_port(rig, all_processes if here is None else here, fixed=fixed)
+        here = range(rig.boards + 1) if here is None else here
+        base_port, reservation = _reserve_range(rig, here, [0] if by_hand else here, fixed=fixed)
+        stack.enter_context(reservation)
         placed = rig._replace(base_port=base_port)
         prepare_credentials(placed)  # Clients need them as soon as the rig file exists.
         path = folder() / f"{base_port}.json"
@@ -122,14 +129,14 @@ def claim_ports(
             shared = shared_scenario(_at_port(scenario, base_port), by_hand=by_hand)
             description |= stack.enter_context(shared)
         file = locked_rig_file(path, description)
-        scenario_copy = stack.pop_all()
-    with file:
+        held = stack.pop_all()
+    with file, reservation:
         try:
             yield base_port
         finally:
             with _rig_folder_errors(), folder_locked():
                 path.unlink(missing_ok=True)
-                scenario_copy.close()
+                held.close()
                 delete_credentials(placed)
 
 
@@ -147,34 +154,59 @@ def _local_processes(scenario: Scenario) -> list[int]:
     return [process for process in range(1 + len(scenario.joints)) if process not in remote]
 
 
-def _free_base_port(rig: Rig, here: Sequence[int], *, fixed: bool) -> int:
+def _reserve_range(
+    rig: Rig, here: Sequence[int], started: Sequence[int], *, fixed: bool
+) -> tuple[int, ExitStack]:
+    """Return the first usable base port, and the reservation for the processes `here`.
+
+    The ports of the processes that the launcher will have `started` must also be free.
+    """
     count, first = rig.boards + 1, rig.base_port
     last = min(PORT_MAX - count + 1, first + (RIGS_MAX - 1) * max(PORT_STRIDE, count))
-    interfaces: dict[str, list[Address]] = {}
-    for host in {rig.address(process).listens_on for process in here}:
-        problem = address_problem(host)
-        if problem is not None:
-            raise NoPortsError(problem)
-        interfaces[host] = addresses(host)
-    taken = set(_reserved_ports())
-    last = first if fixed else last
-    for base_port in range(first, last + 1, max(PORT_STRIDE, count)):
-        ports = range(base_port, base_port + count)
-        local = map(rig._replace(base_port=base_port).address, here)
-        free = (
-            is_free(interface, address.port, udp=rig.datagram)
-            for address in local
-            for interface in interfaces[address.listens_on]
-        )
-        if taken.isdisjoint(ports) and all(free):
-            return base_port
-    raise NoPortsError(
+    interfaces = _interfaces(rig, here, started)
+    allow_descriptors(DESCRIPTORS_MIN + PIPES * len(started) + sum(map(len, interfaces.values())))
+    stated = {address.port for address in rig.address_overrides.values()}
+    taken = set(_registered_ports())
+    problem = (
         f"cannot find {count} consecutive free ports on {rig.host} starting at {first}; stop other"
         " runs or change rig.base_port"
     )
+    for base_port in range(first, (first if fixed else last) + 1, max(PORT_STRIDE, count)):
+        if taken.isdisjoint(range(base_port, base_port + count)):
+            try:
+                return base_port, _reserve(rig._replace(base_port=base_port), interfaces, started)
+            except PortTakenError as error:
+                if error.port in stated:  # Such a port does not move with the base port.
+                    problem = f"{error.strerror}; stop the other run, or change that board's port"
+    raise NoPortsError(problem)
 
 
-def _reserved_ports() -> Iterator[int]:
+def _interfaces(rig: Rig, here: Sequence[int], started: Sequence[int]) -> dict[int, list[Address]]:
+    """Return the local addresses of each process. Raises `NoPortsError` if a started one fails."""
+    hosts = {process: rig.address(process).listens_on for process in here}
+    needed = {hosts[process] for process in started}
+    by_host = {}
+    for host in set(hosts.values()):
+        if (problem := address_problem(host)) is None:
+            by_host[host] = addresses(host)
+        elif host in needed:
+            raise NoPortsError(problem)
+    return {process: by_host.get(host, []) for process, host in hosts.items()}
+
+
+def _reserve(rig: Rig, interfaces: dict[int, list[Address]], started: Sequence[int]) -> ExitStack:
+    """Reserve the ports, then check those of the started processes. Raises `PortTakenError`."""
+    ports = {process: rig.address(process).port for process in interfaces}
+    wanted = [(ip, ports[process]) for process in ports for _, (ip, *_) in interfaces[process]]
+    with reserve(wanted) as reservation:
+        for process in started:
+            for interface in interfaces[process]:
+                if not is_free(interface, ports[process], udp=rig.datagram):
+                    raise PortTakenError(interface[1][0], ports[process])
+        return reservation.pop_all()
+
+
+def _registered_ports() -> Iterator[int]:
     """Yield the ports of all running robots, including ports not yet opened."""
     for path in folder().glob("*.json"):
         with suppress(OSError), open_rig_file(path) as file:

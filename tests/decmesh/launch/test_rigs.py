@@ -60,6 +60,27 @@ def test_s3_two_claims_never_share_ports(scenario: Scenario, tmp_path: Path) -> 
     assert len(set.union(*claimed)) == 5 * 4
 
 
+@pytest.mark.parametrize("by_hand", [False, True])
+@pytest.mark.parametrize("offset", [0, 3])
+def test_s3_unopened_ports_are_reserved_across_runtime_folders(
+    scenario: Scenario, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, offset: int, by_hand: bool
+) -> None:
+    """The last port is also that of an unplugged board."""
+    with rigs.claim(scenario, tmp_path, by_hand=by_hand) as first:
+        monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path / "other"))
+        shifted = load("paper", [f"rig.base_port={first.rig.base_port + offset}"])
+        with rigs.claim(shifted, tmp_path) as second:
+            assert ports(first).isdisjoint(ports(second))
+
+
+def test_the_taken_port_of_one_board_is_named(scenario: Scenario, tmp_path: Path) -> None:
+    with rigs.claim(scenario, tmp_path) as first:
+        port = first.rig.base_port
+        fixed = load("paper", [f"board.knee.port={port}"])
+        with pytest.raises(rigs.NoPortsError, match=f"port {port} "), rigs.claim(fixed, tmp_path):
+            pass
+
+
 def test_a_board_started_before_the_plant_does_not_move_its_ports(
     scenario: Scenario, tmp_path: Path
 ) -> None:

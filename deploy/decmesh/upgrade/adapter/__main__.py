@@ -14,6 +14,7 @@ from pathlib import Path
 import zenoh
 
 from decmesh.launch import exit_with_parent
+from decmesh.launch.reservations import reserve
 from decmesh.upgrade.adapter.bridge import Bridge
 from decmesh.upgrade.adapter.scenario import check_supported, old_scenario
 from module_agent.firmware.config import BoardConfig, board_config
@@ -69,7 +70,7 @@ def _check(arguments: argparse.Namespace, scenario: Scenario) -> None:
 
 def _serve(arguments: argparse.Namespace, scenario: Scenario, stack: ExitStack) -> int:
     config, rig = board_config(scenario, arguments.joint), rig_of(scenario)
-    base_port = arguments.base_port or _free_base_port(config)
+    base_port = arguments.base_port or _reserve_base_port(config, stack)
     private = Rig(rig.name, LOOPBACK, base_port, rig.boards, rig.lease_ms)
     if rig.security is not Security.OPEN:
         print("wire 1 has no authentication: local users can drive this joint", file=sys.stderr)
@@ -100,14 +101,16 @@ def _serve(arguments: argparse.Namespace, scenario: Scenario, stack: ExitStack) 
     return board.returncode if board.returncode >= 0 else SIGNAL_EXIT_BASE - board.returncode
 
 
-def _free_base_port(config: BoardConfig) -> int:
-    """Pick free ports at random, as several adapters may start at once. Raises OSError."""
+def _reserve_base_port(config: BoardConfig, stack: ExitStack) -> int:
+    """Reserve free ports until `stack` closes, and return the first. Raises OSError."""
     offsets = [0, *(1 + board for board in (config.index, *config.neighbours))]
     for _ in range(PORT_ATTEMPTS):
         base_port = secrets.choice(BASE_PORTS[:: config.boards + 1])
-        with suppress(OSError):
-            for offset in offsets:
-                socket.create_server((LOOPBACK, base_port + offset)).close()
+        ports = [(LOOPBACK, base_port + offset) for offset in offsets]
+        with suppress(OSError), reserve(ports) as reservation:
+            for port in ports:
+                socket.create_server(port).close()
+            stack.push(reservation.pop_all())
             return base_port
     raise OSError(errno.EADDRINUSE, "no free loopback ports; choose them with --base-port")
 
