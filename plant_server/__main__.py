@@ -15,10 +15,15 @@ import zenoh
 
 from plant_server.native.remote import can_run_remote
 from plant_server.process.collapse_check import collapse_line, temporary_spool
+from plant_server.process.custom_endpoints import (
+    DialledEndpoints,
+    custom_listen_problem,
+    unreached_note,
+)
 from plant_server.process.network import PlantNetwork
 from plant_server.process.runtime import PlantOptions, PlantRuntime, assemble
 from plant_server.process.zenoh_config import with_custom_config
-from plant_server.session.record import COMPLETE, FELL, Outcome, last_line
+from plant_server.session.record import COMPLETE, FELL, STOPPED, Outcome, last_line
 from plant_server.session.step_check import check_steps
 from plant_server.session.termination import LINES_MAX, exit_code
 from plant_server.spool.facts import facts
@@ -127,16 +132,17 @@ def _serve(
     config = with_credentials(plant_session(rig), rig, plant_access(rig.name, scenario.joints))
     if rig.datagram:
         config = with_datagrams(config, keeps_stream=True)
-    if options.zenoh_config is not None:
-        config = with_custom_config(config, options.zenoh_config)
+    if (custom := options.zenoh_config) is not None:
+        config = with_custom_config(config, custom)
     try:
         with restarted_when_stuck():
             session = zenoh.open(zenoh.Config.from_json5(json.dumps(config)))
     except zenoh.ZError as error:
-        listens_on = rig.address(0).listens_on
-        print(f"plant: {listen_problem(listens_on, rig.base_port, str(error))}", file=sys.stderr)
+        problem = custom and custom_listen_problem(config, custom, str(error))
+        _log(problem or listen_problem(rig.address(0).listens_on, rig.base_port, str(error)))
         return ExitCode.NO_NETWORK
     with session, registration:
+        routers = DialledEndpoints(session, config["connect"]["endpoints"])
         try:
             with restarted_when_stuck():
                 network = PlantNetwork(
@@ -162,6 +168,9 @@ def _serve(
             # After a killed launcher, the waiting boards need the secret to join the next plant.
             if not (options.by_hand and options.input_ended()):
                 delete_credentials(rig)
+        if custom is not None:
+            for endpoint in routers.never_reached(may_wait=outcome.ending != STOPPED):
+                _log(unreached_note(endpoint, custom))
     if not options.progress:
         _log(_unchecked_warnings_line(kept_spool))
     return _report(outcome, runtime, scenario, options)

@@ -63,12 +63,16 @@ def with_custom_config(session: dict[str, Any], file: Path) -> dict[str, Any]:
         table = merged
         for name in parents:
             table = table.setdefault(name, {})
-        table[last] = (
-            [*table[last], *value] if path in (CONNECT_ENDPOINTS, LISTEN_ENDPOINTS) else value
-        )
+        is_appended = path in (CONNECT_ENDPOINTS, LISTEN_ENDPOINTS)
+        table[last] = [*table[last], *_peer_endpoints(value)] if is_appended else value
     added = len(merged["connect"]["endpoints"]) - len(session["connect"]["endpoints"])
     merged["transport"]["unicast"]["max_sessions"] += added
     return merged
+
+
+def _peer_endpoints(endpoints: list[str] | dict[str, list[str] | None]) -> list[str]:
+    """Return the endpoints that apply to the plant, which is a peer. They can be given by mode."""
+    return (endpoints.get("peer") or []) if isinstance(endpoints, dict) else endpoints
 
 
 def _settings(table: dict[str, Any], prefix: tuple[str, ...] = ()) -> Iterator[Setting]:

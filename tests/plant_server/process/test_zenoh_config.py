@@ -35,6 +35,12 @@ def test_a_listen_endpoint_does_not_replace_the_one_for_boards(tmp_path: Path) -
     assert merged["listen"]["endpoints"] == ["tcp/127.0.0.1:17700", "tcp/127.0.0.1:7000"]
 
 
+def test_of_endpoints_by_mode_the_plant_takes_those_of_a_peer(tmp_path: Path) -> None:
+    text = "{connect: {endpoints: {peer: ['tcp/127.0.0.1:7000'], router: ['tcp/127.0.0.1:7001']}}}"
+    merged = with_custom_config(plant_session(RIG), write_config(tmp_path, text))
+    assert merged["connect"]["endpoints"] == ["tcp/127.0.0.1:7000"]
+
+
 def test_an_empty_configuration_changes_nothing(tmp_path: Path) -> None:
     assert with_custom_config(plant_session(RIG), write_config(tmp_path, "{}")) == plant_session(
         RIG

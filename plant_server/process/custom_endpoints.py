@@ -1,0 +1,104 @@
+"""Reports on the endpoints that a custom Zenoh configuration adds to the plant's session.
+
+Zenoh dials an endpoint in the background for the whole run, and never reports a failure. A router
+may start late, so only the end of the run shows that it was never reached.
+"""
+
+import re
+import time
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import zenoh
+
+from protocol.process.addresses import addresses
+from protocol.process.streams import one_line
+
+CONNECT_WITHIN_S = 2.0
+"""The time that a connection gets even if the run is shorter."""
+POLL_S = 0.02
+
+
+def custom_listen_problem(config: dict[str, Any], file: Path, detail: str) -> str | None:
+    """Return one line on why a session with `file` did not open; None if the plant's port failed.
+
+    `detail` is Zenoh's error message. The plant's own endpoints precede those of the file.
+    """
+    own, *others = config["listen"]["endpoints"]
+    # Later endpoints of the plant differ from the first only in their protocol.
+    custom = [endpoint for endpoint in others if _address(endpoint) != _address(own)]
+    named = [endpoint for endpoint in custom if _is_named(endpoint, detail)]
+    if not named and _is_named(own, detail):
+        if own not in others:
+            return None
+        return f"{file}: the plant already listens at {own}; remove it from listen/endpoints"
+    if named and "in use" in detail:
+        return f"{file}: {named[0]} is in use; stop the program there, or change listen/endpoints"
+    reason = one_line(detail.partition(" at /")[0])  # Drops the location in Zenoh's source code.
+    subject = f"cannot listen at {named[0]}" if named else "cannot open a session"
+    return f"{file}: {subject}: {reason}; check the endpoints"
+
+
+def _is_named(endpoint: str, detail: str) -> bool:
+    """Return whether an error is about an endpoint. It may also list the resolved addresses."""
+    subject = detail.partition(": ")[0]
+    return re.search(rf"[ /]{re.escape(_address(endpoint))}(?![\w./-])", subject) is not None
+
+
+class DialledEndpoints:
+    """Tracks which endpoints a session has ever connected to, until the session closes."""
+
+    def __init__(self, session: zenoh.Session, endpoints: Sequence[str]) -> None:
+        self._endpoints = endpoints
+        self._deadline_s = time.monotonic() + CONNECT_WITHIN_S
+        self._peers: set[str] = set()
+        if endpoints:
+            self._listener = session.info.declare_link_events_listener(
+                lambda event: self._peers.add(event.link.dst), history=True
+            )
+
+    def never_reached(self, *, may_wait: bool) -> list[str]:
+        """Return the endpoints without a connection so far, once they have had enough time."""
+        while (missed := self._missed()) and time.monotonic() < self._deadline_s:
+            if not may_wait:
+                return []
+            time.sleep(POLL_S)
+        return missed
+
+    def _missed(self) -> list[str]:
+        peers = self._peers.copy()  # Zenoh's thread adds to the set.
+        return [
+            endpoint
+            for endpoint in self._endpoints
+            if not any(_leads_to(endpoint, peer) for peer in peers)
+        ]
+
+
+def unreached_note(endpoint: str, file: Path) -> str:
+    """Return the line about an endpoint of `file` that the plant never connected to."""
+    return (
+        f"{file}: never connected to {endpoint}; check that a router listens there and accepts the"
+        " credentials of this run"
+    )
+
+
+def _leads_to(endpoint: str, peer: str) -> bool:
+    """Return whether dialling an endpoint can have given the link to a peer's locator."""
+    if _address(endpoint) == _address(peer):
+        return True
+    host, _, port = _address(endpoint).rpartition(":")
+    peer_host, _, peer_port = _address(peer).rpartition(":")
+    if port != peer_port:
+        return False
+    try:
+        known = {ip for _, (ip, *_) in addresses(host)}
+    except OSError:
+        return False
+    # The system connects an unspecified address to a local one.
+    return not known.isdisjoint({peer_host.strip("[]"), "0.0.0.0", "::"})  # noqa: S104 - not bound
+
+
+def _address(endpoint: str) -> str:
+    """Return the address in `protocol/address?metadata#config`."""
+    return re.split("[?#]", endpoint.partition("/")[2])[0]
