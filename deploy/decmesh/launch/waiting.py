@@ -59,7 +59,8 @@ def _wait_for_vacancy(joint: str, log: Callable[[str], None]) -> dict[str, Any]:
     logged, since_s = "", time.monotonic()
     while True:
         running = rigs.running()
-        vacant = [entry for entry in running if _needs_board(entry, joint)]
+        robots = [(entry, status) for entry in running if (status := _status(entry)) is not None]
+        vacant = [entry for entry, status in robots if _needs_board(entry, status, joint)]
         vacant = [entry for entry in vacant if entry.get("by_hand")] or vacant
         if len(vacant) > 1:
             line = f"several robots need a board for {joint}; choose with --rig"
@@ -68,9 +69,11 @@ def _wait_for_vacancy(joint: str, log: Callable[[str], None]) -> dict[str, Any]:
             return vacant[0]
         line = "waiting for a plant on this machine; start decmesh plant, or add --scenario"
         if running:
+            hint = _joints_hint([status for _, status in robots], joint)
             line = (
-                f"no free joint {joint!r} in {rig_choices(running)}; waiting for a plant that has"
-                f" one for {VACANCY_WITHIN_S:g} s (with --rig, without a limit)"
+                f"no free joint {joint!r} in {rig_choices(running)}{hint};"
+                f" waiting for a plant that has one for {VACANCY_WITHIN_S:g} s (with --rig, without"
+                " a limit)"
             )
         if line != logged:
             log(line)
@@ -80,13 +83,22 @@ def _wait_for_vacancy(joint: str, log: Callable[[str], None]) -> dict[str, Any]:
         time.sleep(VACANCY_POLL_S if running else POLL_S)
 
 
-def _needs_board(entry: dict[str, Any], joint: str) -> bool:
-    """Return whether a robot's joint has no board, and no launcher is about to start one."""
+def _joints_hint(robots: list[RobotStatus], joint: str) -> str:
+    """List the joints of the robots if none of them has this one."""
+    joints = dict.fromkeys(board.joint for robot in robots for board in robot.boards)
+    return f", whose joints are {', '.join(joints)}" if joints and joint not in joints else ""
+
+
+def _status(entry: dict[str, Any]) -> RobotStatus | None:
     try:
         with ControlClient(find_rig(str(entry["base_port"]))) as client:
-            status = client.status()
+            return client.status()
     except LiveError:
-        return False
+        return None
+
+
+def _needs_board(entry: dict[str, Any], status: RobotStatus, joint: str) -> bool:
+    """Return whether a robot's joint has no board, and no launcher is about to start one."""
     board = next((board for board in status.boards if board.joint == joint), None)
     if board is None or board.state != "absent":
         return False
