@@ -8,10 +8,11 @@ from typing import Annotated
 
 import typer
 
+from decmesh.cli.options.latest_run import remember_run
 from decmesh.cli.options.requirements import required
 from decmesh.cli.options.strict import AllowOption, GateOptions, StrictOption
 from decmesh.cli.recorded_run import RunOutcome, run_and_record
-from decmesh.cli.run import TwinOption
+from decmesh.cli.run import TwinOption, placement_of
 from decmesh.cli.run_printing import VerboseOption, print_losses, print_stopped
 from decmesh.cli.run_verdict import exit_code, verdict_line
 from decmesh.cli.terminal import (
@@ -25,7 +26,7 @@ from decmesh.cli.terminal import (
 )
 from decmesh.cli.unused_keys import note_unused_keys
 from decmesh.launch.emulation import check_emulation
-from decmesh.launch.folders import new_folder
+from decmesh.launch.folders import new_folder, subfolders
 from decmesh.launch.run import Placement
 from protocol.process.stop_signals import (
     StoppedError,
@@ -70,13 +71,17 @@ def paper(
     folder = new_folder(out_folder, scenarios[0].name)
     runs: list[RunOutcome] = []
     gate = GateOptions(strict, allow or ())
+    placement = placement_of(scenario, settings or [])
     try:
-        files = _run_experiment(scenarios, folder, runs, gate, twin=twin)
+        files = _run_experiment(scenarios, folder, runs, gate, placement, twin=twin)
     except StoppedError:
         print_stopped(
             runs, partial(_print_unfinished_paper, runs, gate, as_json=as_json, verbose=verbose)
         )
         raise
+    finally:
+        if not (folder / CONTROLLERS[0]).exists():  # A failed start is still the latest run.
+            remember_run(folder)
     _print_paper(runs, files, gate, as_json=as_json, verbose=verbose)
     raise typer.Exit(exit_code(runs, gate))
 
@@ -86,19 +91,18 @@ def _run_experiment(
     folder: Path,
     runs: list[RunOutcome],
     gate: GateOptions,
+    placement: Placement,
     *,
     twin: bool,
 ) -> list[Path]:
     """Append each run to `runs`, and return the files of the figures. Raises `StoppedError`."""
     from decmesh.plots import experiment_files
 
-    run_folders = [new_folder(folder / name, name) for name in CONTROLLERS]
     in_advance = all(map(experiment_files.can_render_in_advance, scenarios))
-    run = partial(
-        run_and_record, twin=twin, gate=gate, placement=Placement(shares_session=in_advance)
-    )
+    placement = placement._replace(shares_session=in_advance)
+    run = partial(run_and_record, twin=twin, gate=gate, placement=placement)
     rendering = experiment_files.render_in_advance(scenarios) if in_advance else nullcontext(list)
-    with rendering as rendered:
+    with subfolders(folder, CONTROLLERS) as run_folders, rendering as rendered:
         for scenario, run_folder in zip(scenarios, run_folders, strict=True):
             runs.append(run(scenario, run_folder, label=run_folder.name))
             if runs[-1].stop is not None:

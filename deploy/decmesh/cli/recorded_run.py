@@ -16,6 +16,7 @@ from decmesh.launch.allocator import retain_freed_memory
 from decmesh.launch.cable_loss import CableLoss
 from decmesh.launch.debugging import GdbTarget
 from decmesh.launch.disk_space import expected_size, size_notes, space_warnings
+from decmesh.launch.failed_start import cleared_if_start_fails
 from decmesh.launch.folders import release_claims
 from decmesh.launch.processes import SCENARIO, SPOOL, LaunchWatch, RunFailedError
 from decmesh.launch.run import ANYWHERE, SUMMARY, Placement
@@ -100,39 +101,41 @@ def run_and_record(
 
     Unless the run was stopped, `on_summary` receives its analysis before the files are written.
     A stopped run gets these files too. Raises `StoppedError` if it recorded nothing to summarise.
+    A run that never began leaves no file.
     """
     remember_run(folder)
     _print_notes(scenario, folder, twin=twin)
     stop_on_signals()
     stop_type: type[StoppedError] = StopCommandError
-    with tick_progress(label, scenario) as bar:
-        try:
-            code = run_scenario(
-                scenario,
-                folder,
-                twin=twin,
-                by_hand=by_hand,
-                namespaces=namespaces,
-                cable_losses=cable_losses,
-                watch=LaunchWatch(bar, log, _preload_analysis),
-                plant_options=plant_options,
-                gdb=gdb,
-                placement=placement,
-            )
-            _abandon_on_signal(folder)  # Within the `try`, so that no signal can miss both.
-        except StoppedError:
-            code, stop_type = ExitCode.STOPPED, StoppedError
-            _abandon_on_signal(folder)
-    if code == ExitCode.STOPPED and bar.tick >= SLOW_TO_SAVE_TICKS:
-        log("stopping; saving the run so far (press Ctrl-C to skip this)")
-    on_summary = None if code == ExitCode.STOPPED else on_summary
-    finished, files = _write_results(scenario, folder, bar.tick, gate, on_summary)
-    if code == ExitCode.STOPPED:
-        if finished is None:
-            raise StoppedError
-        stop = stop_type() if files else StoppedError()
-        return RunOutcome(code, finished, files, stop).with_code(code)
-    return _outcome(code, finished, files, twin=twin)._replace(launched=scenario)
+    with cleared_if_start_fails(scenario, folder):
+        with tick_progress(label, scenario) as bar:
+            try:
+                code = run_scenario(
+                    scenario,
+                    folder,
+                    twin=twin,
+                    by_hand=by_hand,
+                    namespaces=namespaces,
+                    cable_losses=cable_losses,
+                    watch=LaunchWatch(bar, log, _preload_analysis),
+                    plant_options=plant_options,
+                    gdb=gdb,
+                    placement=placement,
+                )
+                _abandon_on_signal(folder)  # Within the `try`, so that no signal can miss both.
+            except StoppedError:
+                code, stop_type = ExitCode.STOPPED, StoppedError
+                _abandon_on_signal(folder)
+        if code == ExitCode.STOPPED and bar.tick >= SLOW_TO_SAVE_TICKS:
+            log("stopping; saving the run so far (press Ctrl-C to skip this)")
+        on_summary = None if code == ExitCode.STOPPED else on_summary
+        finished, files = _write_results(scenario, folder, bar.tick, gate, on_summary)
+        if code == ExitCode.STOPPED:
+            if finished is None:
+                raise StoppedError
+            stop = stop_type() if files else StoppedError()
+            return RunOutcome(code, finished, files, stop).with_code(code)
+        return _outcome(code, finished, files, twin=twin)._replace(launched=scenario)
 
 
 def _outcome(

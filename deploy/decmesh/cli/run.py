@@ -41,6 +41,7 @@ from decmesh.launch.cable_loss import CableLoss, parse_cable_losses
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.folders import new_folder
 from decmesh.launch.namespaces import Hosts
+from decmesh.launch.run import Placement
 from decmesh.scenario.option_setting import OptionSetting
 from protocol.process import priority
 from protocol.process.durations import duration_s
@@ -179,8 +180,7 @@ def run(
     resolved = required(loaded, require, recorded=True, twin=twin)
     gate = GateOptions(strict, allow or (), junit, hot_plug)
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
-    clients = bool(zenoh_config or live)
-    _check_launch(twin=twin, by_hand=by_hand, namespaces=namespaces, clients=clients)
+    _check_launch(twin=twin, by_hand=by_hand, namespaces=namespaces, clients=zenoh_config or live)
     _print_notes(source, overrides, pace, rate, twin=twin)
     losses = _checked_losses(resolved, cable_loss or [], namespaces=namespaces)
     target = gdb_target(resolved, gdb, patience=patience, by_hand=by_hand, namespaces=namespaces)
@@ -191,8 +191,9 @@ def run(
     folder = new_folder(out_folder, resolved.name)
     launch = partial(run_and_record, resolved, label=resolved.name, twin=twin, by_hand=by_hand)
     launch = partial(launch, namespaces=namespaces, cable_losses=losses, plant_options=options)
+    launch = partial(launch, gdb=target, placement=placement_of(source, overrides))
     printed = partial(run_and_print, as_json=as_json, report=report, verbose=verbose)
-    raise typer.Exit(_judged_run(partial(launch, gdb=target), printed, gate, folder, live=live))
+    raise typer.Exit(_judged_run(launch, printed, gate, folder, live=live))
 
 
 def _judged_run(
@@ -226,6 +227,13 @@ def _load(source: str, overrides: list[str], rate_hz: float | None, *, twin: boo
         raise typer.BadParameter("--twin has no wall clock and cannot be combined with --rate")
     check_rate_settings(overrides)
     return load_at_rate(source, overrides, rate_hz)
+
+
+def placement_of(source: str, settings: Sequence[str]) -> Placement:
+    """Return the placement that a valid scenario and its settings ask for."""
+    from decmesh.scenario.messages.unused_keys import written_tables
+
+    return Placement(stated_port="base_port" in written_tables(source, settings).get("rig", {}))
 
 
 def _print_notes(
@@ -300,7 +308,7 @@ def _checked_losses(
     return parse_cable_losses(Hosts(scenario), settings) if settings else []
 
 
-def _check_launch(*, twin: bool, by_hand: bool, namespaces: bool, clients: bool) -> None:
+def _check_launch(*, twin: bool, by_hand: bool, namespaces: bool, clients: Path | bool) -> None:
     if by_hand and namespaces:
         raise typer.BadParameter(
             "--by-hand cannot be combined with --namespaces, which starts all boards"

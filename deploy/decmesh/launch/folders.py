@@ -5,7 +5,8 @@ A folder is claimed before it is used, so if two commands are given the same one
 
 import atexit
 import time
-from contextlib import suppress
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
 from itertools import count
 from pathlib import Path
 
@@ -33,6 +34,21 @@ def new_folder(out: Path | None, name: str) -> Path:
         line = f"cannot write to {out or RUNS}: {error.strerror}; choose another --out"
         raise RunFailedError(ExitCode.NO_OUTPUT, line) from error
     return folder
+
+
+@contextmanager
+def subfolders(parent: Path, names: Sequence[str]) -> Iterator[list[Path]]:
+    """Yield new folders in a claimed one. If all are still empty after an error, remove them."""
+    folders = [new_folder(parent / name, name) for name in names]
+    try:
+        yield folders
+    except BaseException:
+        with suppress(OSError):
+            if all(path.name == CLAIM for folder in folders for path in folder.iterdir()):
+                for folder in folders:
+                    (folder / CLAIM).unlink(missing_ok=True)
+                    folder.rmdir()
+        raise
 
 
 def release_claims() -> None:

@@ -30,6 +30,8 @@ class Placement(NamedTuple):
     """Whether a base port that is in use is an error. Otherwise the next free one is taken."""
     shares_session: bool = False
     """Whether its processes stay in this session, so that `run_when_idle` yields to them."""
+    stated_port: bool = False
+    """Whether the user stated the base port. That is assumed for any port but the default."""
 
 
 ANYWHERE = Placement()
@@ -71,15 +73,11 @@ def run(
                 return processes.wait()
     if not by_hand:
         _reject_remote_boards(scenario)
-    spool, port = placement.spool, scenario.rig.base_port
+    spool = placement.spool
     try:
         with claim(scenario, spool.parent if spool else folder, by_hand=by_hand) as placed:
-            if by_hand and placed.rig.base_port != port:
-                if placement.fixed_port:
-                    free = f"--set rig.base_port={placed.rig.base_port}"
-                    line = f"port {port} is in use; stop the other run, or add {free}"
-                    raise RunFailedError(ExitCode.NO_NETWORK, line)
-                watch.on_line(f"port {port} is in use; this robot uses {placed.rig.base_port}")
+            if (free := placed.rig.base_port) != scenario.rig.base_port:
+                _report_move(scenario, free, placement, watch, by_hand=by_hand)
             with start(
                 placed, folder, watch, plant_options, by_hand=by_hand, spool=spool
             ) as processes:
@@ -89,6 +87,25 @@ def run(
                 return processes.wait()
     except NoPortsError as error:
         raise RunFailedError(ExitCode.NO_NETWORK, str(error)) from error
+
+
+def _report_move(
+    scenario: Scenario, free: int, placement: Placement, watch: LaunchWatch, *, by_hand: bool
+) -> None:
+    """Name the `free` base port if the user relies on the scenario's. Raises `RunFailedError`."""
+    port = scenario.rig.base_port
+    taken = f"port {port}" if by_hand else f"a port from {port} to {port + len(scenario.joints)}"
+    if placement.fixed_port:
+        line = f"{taken} is in use; stop the other run, or add --set rig.base_port={free}"
+        raise RunFailedError(ExitCode.NO_NETWORK, line)
+    if by_hand or placement.stated_port or not _is_default(port):
+        watch.on_line(f"{taken} is in use; this robot uses {free}")
+
+
+def _is_default(base_port: int) -> bool:
+    from decmesh.scenario.schema.tables import RigTable  # noqa: PLC0415 - slow to import
+
+    return base_port == RigTable().base_port
 
 
 def _reject_remote_boards(scenario: Scenario) -> None:
