@@ -84,7 +84,7 @@ def test_example_programs_of_the_manual_work(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """ROS 2 cannot be installed like a library, so the parts that the example uses are mocked."""
-    observer, bridge = [
+    observer, _subscriber, bridge = [  # `test_traffic.py` runs the subscriber.
         block.text for block in blocks(CHAPTERS / "reference/networks.md") if block.kind == "python"
     ]
     published: list[Any] = []
