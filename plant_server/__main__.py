@@ -5,8 +5,8 @@ import json
 import os
 import sys
 from collections import Counter
-from collections.abc import Sequence
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
@@ -119,6 +119,16 @@ def serve(scenario: Scenario, options: PlantOptions) -> int:
         return _serve(scenario, options._replace(spool=spool), registration, None)
 
 
+@contextmanager
+def _closing(session: zenoh.Session) -> Iterator[None]:
+    """Close a session on exit. A timeout is no error: a subscriber may have stopped reading."""
+    try:
+        yield
+    finally:
+        with suppress(zenoh.ZError):
+            session.close()  # type: ignore[no-untyped-call]
+
+
 def _serve(
     scenario: Scenario,
     options: PlantOptions,
@@ -141,7 +151,7 @@ def _serve(
         problem = custom and custom_listen_problem(config, custom, str(error))
         _log(problem or listen_problem(rig.address(0).listens_on, rig.base_port, str(error)))
         return ExitCode.NO_NETWORK
-    with session, registration:
+    with _closing(session), registration:
         routers = DialledEndpoints(session, config["connect"]["endpoints"])
         try:
             with restarted_when_stuck():
