@@ -8,6 +8,12 @@ from typing import Any
 
 ON_ERROR: ContextVar[Callable[[BaseException], None] | None] = ContextVar("on_error", default=None)
 """Receives each exception of custom code that becomes the fault of a board."""
+PROGRAM_EVENT = "decmesh.program"
+"""The audit event (`sys.audit`) before a JSON program starts, with its folder and arguments."""
+
+
+class ProgramError(Exception):
+    """A JSON program has failed. The message is the whole report, without a traceback."""
 
 
 class CallCounter:
@@ -16,6 +22,8 @@ class CallCounter:
     def __init__(self) -> None:
         self.published: Any = SimpleNamespace()
         """Its `call` is the number of the running call, or 0. A worker puts shared memory here."""
+        self.awaited: str | None = None
+        """The JSON program whose reply is awaited. A report of a hang names it, not our stack."""
         self._count = 0
 
     def begin(self) -> None:

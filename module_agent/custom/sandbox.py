@@ -4,7 +4,7 @@
    different files cannot join the same run.
 2. A file and the user's modules that it imports are executed anew for each board, so boards and
    runs share no state even within one process (`board_modules`). A class object that the caller
-   supplies is used unchanged.
+   supplies is used unchanged, and a JSON program runs in its own process (`program`).
 3. A call that returns yields a finite torque or a valid vote. Any failure becomes a `FaultError`,
    which affects only the calling board.
 """
@@ -20,9 +20,9 @@ from typing import Any
 
 from module_agent.custom.assignments import Assigner, Assignment
 from module_agent.custom.board_modules import BoardModules, SourceOnlyLoader, board_modules
-from module_agent.custom.calls import ON_ERROR, call_counter
+from module_agent.custom.calls import ON_ERROR, ProgramError, call_counter
 from module_agent.custom.validation import valid_torque, valid_vote
-from module_agent.firmware.config import BoardConfig, Source
+from module_agent.firmware.config import BoardConfig, ProgramSource, Source
 from module_agent.firmware.controller import FaultError, Round, ServoInput, Vote
 from module_agent.firmware.election.protocols import NodeConfig
 from protocol.robot.scenario import ScenarioError
@@ -40,6 +40,8 @@ def fault(code: FaultCode, error: BaseException) -> FaultError:
     """Wrap an exception of custom code in a `FaultError` with a summary and a traceback."""
     if (on_error := ON_ERROR.get()) is not None:
         on_error(error)
+    if isinstance(error, ProgramError):
+        return FaultError(code, summary=str(error), trace=str(error))
     custom_frames = _custom_frames(error.__traceback__)
     trace = "".join(traceback.format_exception(type(error), error, custom_frames))
     return FaultError(code, summary="\n".join(summary(error)), trace=trace)
@@ -67,7 +69,7 @@ class _Sandboxed:
     def __init__(
         self,
         source: Source | type,
-        config: object,
+        config: BoardConfig | NodeConfig,
         params: Mapping[str, Any],
         fault_code: FaultCode,
     ) -> None:
@@ -78,6 +80,11 @@ class _Sandboxed:
         try:
             if isinstance(source, type):
                 self._instance = source(config, **params)
+            elif isinstance(source, ProgramSource):
+                from module_agent.custom.program import Program  # noqa: PLC0415 - other boards start faster without it
+
+                role = "election" if fault_code is FaultCode.ELECTION_RAISED else "controller"
+                self._instance = Program(config, role, source.folder, params)
             else:
                 self._modules = board_modules()
                 cls = load(source, self._modules)
@@ -144,7 +151,7 @@ class SandboxedRule(_Sandboxed):
 def check(config: BoardConfig) -> None:
     """Verify a board's Python files against the scenario's hashes. Raises `ScenarioError`."""
     for source in (None if config.compiled else config.controller, config.rule):
-        if source is not None:
+        if source is not None and not isinstance(source, ProgramSource):
             read(source)
 
 

@@ -5,6 +5,7 @@ for C and external boards.
 """
 
 from dataclasses import dataclass, field, replace
+from pathlib import Path
 from typing import Any, NamedTuple
 
 from msgspec import structs
@@ -69,6 +70,17 @@ class Source(NamedTuple):
     """Path of the source file on this host."""
     sha256: str
     """SHA-256 of the source file, in hex."""
+
+
+class ProgramSource(Source):
+    """A JSON program. The adapter counts as a module in the program's folder, but has no file."""
+
+    __slots__ = ()
+
+    @property
+    def folder(self) -> Path:
+        """The working folder of the program."""
+        return Path(self.path).parent
 
 
 class StepConfig(NamedTuple):
@@ -385,7 +397,8 @@ def _source(scenario: Scenario, custom: CustomClass | None) -> Source | None:
     """Combine a class reference and its hash with the file's path on this host."""
     if custom is None:
         return None
-    return Source(custom.reference, scenario.rig.sources[custom.module], custom.sha256)
+    kind = ProgramSource if custom.is_program else Source
+    return kind(custom.reference, scenario.rig.sources[custom.module], custom.sha256)
 
 
 def extra_features(config: BoardConfig) -> list[Feature]:

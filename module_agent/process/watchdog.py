@@ -14,6 +14,8 @@ from collections.abc import Callable
 from pathlib import PurePath
 from typing import Self
 
+from module_agent.custom.calls import call_counter
+
 TIMEOUT_S = 1.0
 CHECKS = 10
 """Number of checks per timeout. If none of them sees an iteration, the loop is stuck."""
@@ -67,7 +69,7 @@ class Watchdog:
             idle_checks = idle_checks + 1 if count == last_count else 0
             last_count = count
             if idle_checks == CHECKS:
-                self.on_stuck(self._location())
+                self.on_stuck(call_counter.awaited or self._location())
             quiet_calls = 0
             while idle_checks and quiet_calls < QUIET_CALLS_MAX and self.on_quiet():
                 quiet_calls += 1

@@ -28,7 +28,7 @@ from plant_server.spool.chunks import ChunkWriter, read_chunks
 from protocol.process.machine import UsageMeter
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.events import event_of
-from protocol.robot.host_paths import without_host_paths
+from protocol.robot.host_paths import without_host_paths, without_program_folders
 from protocol.robot.scenario import Scenario, ScenarioError, canonical
 from protocol.robot.scenario import decode as decode_scenario
 from protocol.robot.stimuli import VALUES_MAX
@@ -256,7 +256,7 @@ def _feet(scenario: Scenario, optional: Sequence[Any]) -> tuple[FootState | None
 def recorded_scenario(payload: bytes) -> Scenario:
     """Read the scenario of a recording. Raises ValueError."""
     try:
-        return decode_scenario(payload)
+        return without_program_folders(decode_scenario(payload))
     except ScenarioError as error:
         raise ValueError(f"invalid scenario: {error}") from error
 

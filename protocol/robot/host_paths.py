@@ -25,6 +25,14 @@ def without_host_paths(scenario: Scenario) -> Scenario:
     return scenario if shared == rig else replace(scenario, rig=shared)
 
 
+def without_program_folders(scenario: Scenario) -> Scenario:
+    """Drop the folders of JSON programs, so that even a forged recording cannot start one."""
+    classes = scenario.election.rule, *(board.controller for board in scenario.boards)
+    programs = {custom.module: "program" for custom in classes if custom and custom.is_program}
+    rig = replace(scenario.rig, sources=scenario.rig.sources | programs)
+    return replace(scenario, rig=rig) if programs else scenario
+
+
 def with_code_paths(recorded: Scenario, launched: Scenario) -> Scenario:
     """Restore the paths of custom code, so that the command that recorded a run can repeat it."""
     rig = replace(recorded.rig, sources=launched.rig.sources, firmware=launched.rig.firmware)

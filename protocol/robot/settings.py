@@ -49,12 +49,11 @@ Requirements = Annotated[tuple[Text, ...], Meta(max_length=REQUIREMENTS_MAX)]
 ProtocolName = Literal["max-consensus", "event-triggered", "quorum"]
 PARAMS_MAX, PARAM_LENGTH_MAX = 64, 64
 PARAM_NAME_PATTERN = r"^[A-Za-z_][A-Za-z0-9_]{0,63}\Z"
-_ParamText = Annotated[str, Meta(max_length=PARAM_LENGTH_MAX)]
 _ParamList = Annotated[tuple[float, ...], Meta(max_length=PARAM_LENGTH_MAX)]
 Params = Annotated[
     dict[
         Annotated[str, Meta(pattern=PARAM_NAME_PATTERN)],
-        bool | int | float | _ParamText | _ParamList,
+        bool | int | float | Text | _ParamList,
     ],
     Meta(max_length=PARAMS_MAX),
 ]
@@ -86,11 +85,14 @@ class CustomClass(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     """SHA-256 of the module's file, in hex. For C, it covers the headers too."""
     build: Annotated[StepBuild | None, ADDED] = None
     """The build of a control law in C or C++; None for a Python class."""
+    is_program: Annotated[bool, ADDED] = False
+    """Whether it is the built-in adapter of a JSON program, whose hash is that of its command."""
 
     @property
     def module(self) -> str:
-        """The key in `rig.sources`: the module's name, or the hash of C, whose names can repeat."""
-        return self.reference.partition(":")[0] if self.build is None else self.sha256
+        """The key in `rig.sources`: the module's name, or the hash where names can repeat."""
+        is_module = self.build is None and not self.is_program
+        return self.reference.partition(":")[0] if is_module else self.sha256
 
     @property
     def spec(self) -> StepSpec | None:
@@ -188,7 +190,7 @@ class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     keys: Annotated[str, Meta(max_length=PATH_LENGTH_MAX)] | None = None
     """Folder with the certificates that this machine needs, for `Security.MTLS`."""
     sources: dict[str, Annotated[str, Meta(max_length=PATH_LENGTH_MAX)]] = {}
-    """Path of each custom module or control law in C on this machine, by `CustomClass.module`."""
+    """Local path of each custom module, program or control law in C, by `CustomClass.module`."""
     commands: dict[Name, Annotated[tuple[Text, ...], Meta(min_length=1, max_length=256)]] = {}
     """Command lines of the boards that are external programs, by joint."""
     transport: Annotated[Literal["stream", "datagram"], ADDED] = "stream"

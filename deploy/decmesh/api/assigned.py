@@ -15,7 +15,7 @@ from decmesh.scenario.assigned.imports import Sources
 from module_agent.assembly import SandboxedParts
 from module_agent.custom.assignments import Assigner, Assignment, applied, changed_names, watched
 from module_agent.custom.sandbox import IN_MEMORY, SandboxedController, SandboxedRule, check
-from module_agent.firmware.config import BoardConfig, Source, board_config
+from module_agent.firmware.config import BoardConfig, ProgramSource, Source, board_config
 from module_agent.firmware.controller import Controller, ElectionRule
 from plant_server.spool.facts import ASSIGNED
 from protocol.robot.scenario import Scenario
@@ -72,7 +72,8 @@ class ScriptParts(SandboxedParts):
         """Build a board's custom servo."""
         with applied(self.values.assignments), watched(self._assigners):
             servo = SandboxedController(self._classes.get(source.reference, source), config)
-        self._built[config.index, "servo"] = servo
+        if not isinstance(source, ProgramSource):  # A result would keep its process alive.
+            self._built[config.index, "servo"] = servo
         return servo
 
     def rule(self, source: Source, config: BoardConfig, _incarnation: int) -> ElectionRule:
@@ -80,7 +81,8 @@ class ScriptParts(SandboxedParts):
         cls = self._classes.get(source.reference, source)
         with applied(self.values.assignments), watched(self._assigners):
             rule = SandboxedRule(cls, config, config.rule_params)
-        self._built[config.index, "rule"] = rule
+        if not isinstance(source, ProgramSource):
+            self._built[config.index, "rule"] = rule
         return rule
 
     def running(self) -> AbstractContextManager[None]:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from decmesh.cli.terminal import log
 from decmesh.failure import FailedError
-from module_agent.firmware.config import Source, board_config
+from module_agent.firmware.config import ProgramSource, Source, board_config
 from protocol.process.scenario_loader import is_resolved, load
 from protocol.robot.scenario import ScenarioError
 
@@ -40,7 +40,8 @@ def _sources(joint: str, scenario_file: str) -> list[Source]:
     if scenario is None or joint not in scenario.joints[: len(scenario.built_in)]:
         return []
     config = board_config(scenario, joint)
-    return [source for source in (config.controller, config.rule) if source]
+    sources = config.controller, config.rule
+    return [source for source in sources if source and not isinstance(source, ProgramSource)]
 
 
 def _data_files(sources: list[Source]) -> set[str]:

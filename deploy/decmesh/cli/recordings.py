@@ -266,7 +266,7 @@ def save(
     target = out_file or recording_file(recording).with_name("saved.toml")
     if target.suffix != ".toml":
         raise typer.BadParameter(f"{target}: the name must end in .toml", param_hint="--out")
-    saved = saved_scenario(recording)
+    saved = saved_scenario(recording, target.parent)
     note_missing_results(recording)
     with writing(target), atomic_new(target) as unfinished:
         unfinished.write_text(saved.text, encoding="utf-8")

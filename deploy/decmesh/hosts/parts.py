@@ -20,6 +20,8 @@ from decmesh.hosts.libraries import pinned
 from decmesh.hosts.module_files import USER_MODULE, module_files
 from decmesh.launch import rigs
 from decmesh.launch.certificates import holders, key_files
+from decmesh.scenario.user_code.program_folders import has_programs
+from module_agent.custom.program import REFERENCE
 from module_agent.firmware.config import BoardConfig, Source, board_config
 from module_agent.process import configuration
 from protocol.process.addresses import is_loopback
@@ -94,8 +96,8 @@ def keys_of(scenario: Scenario, *, now: datetime, valid_days: int) -> dict[str, 
 def parts(scenario: Scenario, keys: Mapping[str, bytes]) -> list[HostPart]:
     """Divide a robot and its keys among its hosts, starting with the plant's.
 
-    Raises `FailedError` for C code or an emulated or external board, and OSError if a controller's
-    file cannot be read.
+    Raises `FailedError` for C code, a JSON program or an emulated or external board, and OSError
+    if a controller's file cannot be read.
     """
     if scenario.has_step_boards:
         line = (
@@ -108,6 +110,12 @@ def parts(scenario: Scenario, keys: Mapping[str, bytes]) -> list[HostPart]:
             f"board.{scenario.joints[min(scenario.compiled)]}.controller: cannot package a"
             " controller in C; copy its files to its host and start the boards by hand, or use a"
             " controller in Python"
+        )
+        raise FailedError(ExitCode.BAD_INPUT, line)
+    if has_programs(scenario):
+        line = (
+            f"cannot package the JSON program of {REFERENCE}; install it on its hosts and"
+            " start the boards by hand, or use a class in Python"
         )
         raise FailedError(ExitCode.BAD_INPUT, line)
     if scenario.emulated:

@@ -8,6 +8,7 @@ recording. Custom code is named in the file, but never searched for or executed.
 import textwrap
 import tomllib
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from operator import itemgetter
 from pathlib import Path
@@ -15,21 +16,25 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from decmesh.failure import FailedError
+from decmesh.launch.processes import SCENARIO
 from decmesh.recording.arrays import Recording
 from decmesh.recording.continuation import queued_at_end
 from decmesh.recording.reading import read_recording
 from decmesh.recording.recorded_events import recorded_tables
-from decmesh.recording.replay.custom import named_controllers, shipped_files
+from decmesh.recording.replay.custom import NamedProgram, named_controllers, shipped_files
 from decmesh.recording.schedule import Timed, schedule_of
 from decmesh.recording.trajectory import Simulation
 from decmesh.scenario.inverse_events import event_tables
 from decmesh.scenario.inverse_tables import scenario_tables
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import FILE_BYTES_MAX, WrittenScenario
+from decmesh.scenario.schema.units import Table
 from decmesh.scenario.specification import ALLOW, TOLERATE
+from decmesh.scenario.user_code.program_folders import has_programs, with_relative_folders
 from decmesh.scenario.writing import EXTENDS, toml
 from decmesh.upgrade.origin import Origin
 from plant_server.session.record import COMPLETE, NATURAL_ENDINGS
+from protocol.process import scenario_loader
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
 from protocol.robot.event_text import EventFormatter
@@ -55,8 +60,11 @@ class SavedScenario:
     """The resolved file; None if it names custom code or does not load on this machine."""
 
 
-def saved_scenario(path: Path) -> SavedScenario:
-    """Convert a run folder, MCAP file or spool. Raises `FailedError`, e.g. for a realtime run."""
+def saved_scenario(path: Path, folder: Path | None = None) -> SavedScenario:
+    """Convert a run folder, MCAP file or spool into a file for `folder`, or for any folder.
+
+    Raises `FailedError`, e.g. for a realtime run.
+    """
     recording = read_recording(path)
     run, scenario = recording.trajectory, recording.trajectory.scenario
     if scenario.realtime is not None:
@@ -71,7 +79,7 @@ def saved_scenario(path: Path) -> SavedScenario:
         scenario = replace(scenario, run=replace(scenario.run, ticks=run.end_tick), events=())
     scenario = replace(scenario, failsafe=Origin(recording.facts).failsafe(scenario, 0))
     schedule = schedule_of(run.events, scenario, run.end_tick)
-    tables, formatter = scenario_tables(scenario), EventFormatter.from_scenario(scenario)
+    tables, formatter = _tables(scenario, path, folder), EventFormatter.from_scenario(scenario)
     if any(named.sha256 in shipped_files() for named in named_controllers(scenario)):
         tables = {EXTENDS: "paper"} | tables  # The built-in controllers are in its folder.
     commands = [*schedule.commands, *_late_ends(recording)]
@@ -99,6 +107,22 @@ def saved_scenario(path: Path) -> SavedScenario:
     origin = f"Saved from a run of {scenario.name}, which has the state_sha256 {run.state_sha256}."
     header = "".join(map(_comment, (origin, *deviations, *needs)))
     return SavedScenario(f"{header}\n{body}", run.state_sha256, deviations, needs, loaded)
+
+
+def _tables(scenario: Scenario, path: Path, folder: Path | None) -> Table:
+    """Return the tables, with the folders of JSON programs if the run folder still has them."""
+    if not has_programs(scenario):
+        return scenario_tables(scenario)
+    with suppress(ScenarioError, OSError):
+        file = (path if path.is_dir() else path.parent) / SCENARIO
+        launched = scenario_loader.load(str(file), []).rig.sources
+        programs = (each for each in named_controllers(scenario) if isinstance(each, NamedProgram))
+        paths = {each.sha256: launched.get(each.sha256, "") for each in programs}
+        present = {key: each for key, each in paths.items() if Path(each).parent.is_dir()}
+        rig = replace(scenario.rig, sources=scenario.rig.sources | present)
+        scenario = replace(scenario, rig=rig)
+    tables = scenario_tables(scenario)
+    return tables if folder is None else with_relative_folders(tables, {}, folder, ())
 
 
 def _late_ends(recording: Recording) -> list[Timed]:
@@ -130,7 +154,9 @@ def _comment(text: str) -> str:
 
 def _needs(scenario: Scenario) -> Iterator[str]:
     for named in named_controllers(scenario):
-        if not named.has_file:
+        if isinstance(named, NamedProgram):
+            yield f"running the file starts {named}; check its command and folder"
+        elif not named.has_file:
             yield f"{named} existed only in a Python process; put it in a module and name that"
         elif named.sha256 not in shipped_files():
             yield f"running the file executes {named}; put its source beside the file"

@@ -4,6 +4,7 @@ Keys at their default are omitted. Events are in `inverse_events`.
 """
 
 from math import pi
+from pathlib import Path
 
 from msgspec import structs
 
@@ -24,11 +25,12 @@ from decmesh.scenario.schema.tables import (
 from decmesh.scenario.schema.units import Table, duration, in_ms, preimage, table_of
 from decmesh.scenario.two_legs.inverse import two_leg_tables
 from decmesh.scenario.user_code.step_firmware import compiled_keys, source_keys
+from module_agent.custom.program import FOLDER
 from module_agent.firmware.superposition import FULL
 from protocol.robot.bus import BusSettings, bus_settings
 from protocol.robot.hardware import MotorSpec, Segment, ServoGains
 from protocol.robot.modules import Module
-from protocol.robot.scenario import Scenario
+from protocol.robot.scenario import CustomClass, Scenario
 from protocol.robot.sensors import SensorSpec
 from protocol.robot.structure import all_pairs
 
@@ -125,7 +127,7 @@ def _election(scenario: Scenario) -> Table:
         ElectionTable,
         election,
         rule=election.rule and election.rule.reference,
-        params=_params(election.params),
+        params=_params(election.params) | _folder(scenario, election.rule),
         **dict.fromkeys(("period_s", "medium", "range", "weakest", "noise")),  # Added below.
     )
     table |= {"period_s": duration(election.period_ticks, scenario.run.tick_s)}
@@ -161,7 +163,7 @@ def board_table(scenario: Scenario, index: int) -> Table:
         controls=board.controls.value,
         parent=None if board.parent is None else scenario.joints[board.parent],
         controller=board.controller and board.controller.reference,
-        params=_params(board.params),
+        params=_params(board.params) | _folder(scenario, board.controller),
         command=list(scenario.rig.commands.get(board.joint, ())) or None,
         servo=_servo(board.servo),
         link=_segment(scenario.link_names[index], board.link),
@@ -190,6 +192,12 @@ def board_table(scenario: Scenario, index: int) -> Table:
         mcu = table_of(McuTable, board.mcu, tick_ms, elf=elf, registers=register_table(board.mcu))
         table["mcu"] = {"core": board.mcu.core} | mcu
     return {"joint": board.joint, "controls": board.controls.value} | table
+
+
+def _folder(scenario: Scenario, custom: CustomClass | None) -> Table:
+    """Return the folder of a JSON program, unless a recording has dropped it."""
+    path = Path(scenario.rig.sources[custom.module] if custom and custom.is_program else "")
+    return {FOLDER: str(path.parent)} if path.is_absolute() else {}
 
 
 def _params(params: Table) -> Table:

@@ -61,8 +61,9 @@ from decmesh.scenario.two_legs.earlier_files import with_suitable_rules, without
 from decmesh.scenario.user_code import controllers
 from decmesh.scenario.user_code.compiled import with_compiled_controllers
 from decmesh.scenario.user_code.precedence import overridden_controllers
+from decmesh.scenario.user_code.program_folders import with_programs
 from decmesh.scenario.user_code.step_firmware import firmware_path, serial_ports, step_spec
-from module_agent.firmware.config import Source
+from module_agent.firmware.config import ProgramSource, Source
 from module_agent.firmware.superposition import FULL
 from plant_server.session.socket_rules import check_socket_events
 from plant_server.session.step_check import check_steps, with_enough_steps
@@ -213,6 +214,8 @@ def _validate_and_resolve(
         scenario = _resolve(path.stem, table, custom.sources, folders, body)
     except ConflictError as error:
         raise ScenarioError(f"{path}: {error}") from error
+    if any(isinstance(each, ProgramSource) for each in custom.sources.values()):
+        scenario = with_programs(scenario, folders)
     if overridden := overridden_controllers(path, source.tree):
         scenario = replace(scenario, rig=replace(scenario.rig, overridden_controllers=overridden))
     scenario = _checked(path, table, with_rounds_for_medium(scenario) if is_automatic else scenario)

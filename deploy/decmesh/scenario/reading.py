@@ -29,6 +29,7 @@ from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.traces.files import with_trace_paths
 from decmesh.scenario.two_legs.earlier_files import mark_saved_rules
 from decmesh.scenario.user_code.controllers import resolve_compiled_paths
+from decmesh.scenario.user_code.program_folders import tie_programs
 from decmesh.scenario.user_code.programs import resolve_here
 from decmesh.scenario.user_code.step_firmware import resolve_firmware_paths
 from protocol.process.text_file import TextFileError, read_text
@@ -119,8 +120,10 @@ def _read(
         if not isinstance(base_name, str):
             if base_name is None:
                 reject_without_base(changes_in(tree) or {})
+            tie_programs(tree, {}, path.parent, folders)
             return tree
         base = _read(_base_path(path, base_name, depth=len(folders)), folders, on_file)
+        tie_programs(tree, base, path.parent, folders)
         complete = extended(base, tree)
     except ResolutionError as error:
         raise ScenarioError(f"{path}: {error}") from error

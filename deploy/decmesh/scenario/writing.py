@@ -12,11 +12,13 @@ from typing import Any
 from decmesh.scenario.board_changes import BOARD
 from decmesh.scenario.formats import CURRENT_FORMAT
 from decmesh.scenario.key_units import USER_TABLES
-from decmesh.scenario.reading import SCENARIOS, extended, tree_of
+from decmesh.scenario.reading import SCENARIOS, extended, read_scenario
 from decmesh.scenario.settings import joints_of
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.traces.files import with_trace_paths
 from decmesh.scenario.two_legs.earlier_files import without_outdated_rules
+from decmesh.scenario.user_code.program_folders import with_program_folders, with_relative_folders
+from module_agent.custom.program import COMMAND, FOLDER
 
 EXTENDS = "extends"
 REGISTERS_PATH = re.compile(r"board\.(?:[^.]+\.)?mcu\.registers\.")
@@ -35,16 +37,22 @@ def scenario_text(
     """
     version = {"format": tables.get("format", CURRENT_FORMAT)}
     complete = without_outdated_rules(version | _without_extends(tables))
+    _, base_tables, folders = (None, {}, []) if base is None else read_scenario(str(base))
+    complete, base_tables = with_program_folders(complete, folders), _without_extends(base_tables)
+
+    def text(own: dict[str, Any]) -> str:
+        own = with_relative_folders(own, complete, folder, folders)
+        return toml(with_trace_paths(own, lambda path: os.path.relpath(path, folder.resolve())))
+
     if base is None:
-        return _toml_in(folder, complete)
-    base_tables = _without_extends(tree_of(str(base)))
+        return text(complete)
     changed = version | differences(complete, base_tables)
     short = [_with_boards_by_joint(changed, complete, base_tables)] if by_joint else []
     for extension in (*short, changed):
         with suppress(ResolutionError):
             if extended(base_tables, extension) == complete:
-                return _toml_in(folder, {EXTENDS: _extends_value(base, folder), **extension})
-    return _toml_in(folder, complete)  # An extending file cannot remove a key.
+                return text({EXTENDS: _extends_value(base, folder), **extension})
+    return text(complete)  # An extending file cannot remove a key.
 
 
 def _with_boards_by_joint(
@@ -57,10 +65,6 @@ def _with_boards_by_joint(
     by_joint = zip(joints, map(differences, tables[BOARD], base[BOARD]), strict=True)
     boards = {joint: table for joint, table in by_joint if table}
     return changed | {BOARD: boards} if boards else changed
-
-
-def _toml_in(folder: Path, tables: dict[str, Any]) -> str:
-    return toml(with_trace_paths(tables, lambda path: os.path.relpath(path, folder.resolve())))
 
 
 def differences(
@@ -79,6 +83,8 @@ def differences(
                 changed[key] = inner
         elif key not in base or value != old or (typed and repr(value) != repr(old)):
             changed[key] = value
+    if COMMAND in changed and FOLDER in tables:  # A file's command does not inherit its folder.
+        changed[FOLDER] = tables[FOLDER]
     return changed
 
 

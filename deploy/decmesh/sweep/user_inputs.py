@@ -8,7 +8,7 @@ with the result. A result is reused only while all of them are unchanged.
 import os
 import sys
 import sysconfig
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import cache
 from hashlib import file_digest
@@ -19,6 +19,8 @@ from typing import Any
 import module_agent
 import plant_server
 import protocol
+from decmesh.sweep.program_files import program_files
+from module_agent.custom.calls import PROGRAM_EVENT
 from module_agent.mcu.cache import is_record
 from protocol.robot.scenario import Scenario
 
@@ -56,6 +58,7 @@ def observed(folder: Path) -> Iterator[Inputs]:
     """
     observer, inputs = _observer(), Inputs()
     observer.forget_if_changed()
+    observer.programs.clear()
     loaded_before = set(sys.modules)
     observer.active = True
     try:
@@ -76,6 +79,7 @@ class _Observer:
         self.active = False
         self.files: dict[Path, str] = {}
         self.libraries = set(PRELOADED)
+        self.programs: set[tuple[object, ...]] = set()
         sys.addaudithook(self._audit)
 
     def add_libraries(self, names: set[str]) -> None:
@@ -92,6 +96,8 @@ class _Observer:
             self.files.clear()
 
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
+        if self.active and event == PROGRAM_EVENT:
+            self._add_program(*arguments)
         if not (self.active and event in ("open", "import")):
             return
         # An import has a file only if it loads an extension module, which Python does not open.
@@ -103,6 +109,17 @@ class _Observer:
             self._add(Path(os.fsdecode(file)))
         finally:
             self.active = True
+
+    def _add_program(self, folder: Path, argv: Sequence[str]) -> None:
+        """Add the files of a JSON program, once in a block although many boards start it."""
+        if (folder, *argv) not in self.programs:
+            self.programs.add((folder, *argv))
+            self.active = False
+            try:
+                for file in program_files(argv, folder):
+                    self._add(file)
+            finally:
+                self.active = True
 
     def _add(self, file: Path) -> bool:
         """Add a file if it is the user's; return whether it is."""

@@ -2,6 +2,7 @@
 
 - Opening a recording executes no code that it names. A file is executed only if it is
   byte-identical to a built-in one, or if the user has specified its folder.
+- A recorded command is executed only if a scenario file in that folder states it too.
 - Any other code is replaced by its board's recorded torques, votes, user frames and fault. The
   rest of the board (frame reception, sensing and link frames) is recomputed as usual.
 - A replay does not verify the replaced code, and its result must state this.
@@ -14,15 +15,18 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from msgspec import structs
+
 from decmesh.launch.native.step_replay import KnownOutputs
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.files import UnreadableError
+from decmesh.recording.replay.programs import permitted_programs, program_key, program_of
 from decmesh.recording.replay.window import history_ticks
 from decmesh.upgrade.origin import RELEASED_CONTROLLERS
 from module_agent.assembly import LoadedServo, SandboxedParts
 from module_agent.custom.sandbox import IN_MEMORY
 from module_agent.firmware.board_log import BoardLog
-from module_agent.firmware.config import BoardConfig, Source
+from module_agent.firmware.config import BoardConfig, ProgramSource, Source
 from module_agent.firmware.controller import (
     Candidate,
     Controller,
@@ -38,7 +42,7 @@ from plant_server.session.record import TickRecord
 from plant_server.spool.spool import Spool
 from protocol.process.streams import one_line
 from protocol.robot.events import Admission, BoardFault
-from protocol.robot.scenario import CustomClass, Scenario, ScenarioError
+from protocol.robot.scenario import CustomClass, Params, Scenario, ScenarioError
 from protocol.robot.states import FaultCode, State
 from protocol.wire.frames import NO_EPOCH, ProtocolError, TorqueFrame, decode
 
@@ -69,6 +73,25 @@ class NamedController(NamedTuple):
     def __str__(self) -> str:
         return f"{self.reference} of {self.user} (sha256 {self.sha256})"
 
+    @property
+    def key(self) -> str:
+        """Its key in `Files`."""
+        return self.sha256
+
+
+class NamedProgram(NamedController):
+    """A JSON program that a scenario names. Its `reference` is its quoted command."""
+
+    __slots__ = ()
+
+    def __str__(self) -> str:
+        return f"the program {self.reference} of {self.user}"
+
+    @property
+    def key(self) -> str:
+        """Its key in `Files`."""
+        return program_key(self.reference, self.sha256)
+
 
 class RecordedFault(NamedTuple):
     """The failure of a board."""
@@ -82,17 +105,21 @@ class RecordedFault(NamedTuple):
 Boot = tuple[int, int]
 """Board index and incarnation."""
 Files = Mapping[str, Path]
-"""Files that may be executed: controllers by their SHA-256, firmware by `_firmware_key`."""
+"""Files that may be executed: by SHA-256, `program_key` or `_firmware_key`."""
 
 
 def named_controllers(scenario: Scenario) -> list[NamedController]:
     """Return every custom class that a scenario names, with its user."""
-    named: list[tuple[str, CustomClass | None]] = [
-        *((board.joint, board.controller) for board in scenario.boards),
-        (ELECTION, scenario.election.rule),
+    named: list[tuple[str, CustomClass | None, Params]] = [
+        *((board.joint, board.controller, board.params) for board in scenario.boards),
+        (ELECTION, scenario.election.rule, scenario.election.params),
     ]
     return [
-        NamedController(user, custom.reference, custom.sha256) for user, custom in named if custom
+        NamedProgram(user, program_of(params), custom.sha256)
+        if custom.is_program
+        else NamedController(user, custom.reference, custom.sha256)
+        for user, custom, params in named
+        if custom
     ]
 
 
@@ -129,8 +156,15 @@ def permitted_files(scenario: Scenario, folder: Path | None) -> Files:
     if not folder.is_dir():
         raise UnreadableError(f"{folder}: no such folder; check the value of --controllers")
     files = {**files, **dict(_hashed(folder.rglob("*.py"))), **_compiled_files(scenario, folder)}
+    if any(isinstance(named, NamedProgram) for named in named_controllers(scenario)):
+        files |= permitted_programs(folder)
     for named in named_controllers(scenario):
-        if named.has_file and named.sha256 not in files:
+        if isinstance(named, NamedProgram) and named.key not in files:
+            raise UnreadableError(
+                f"{folder} has no scenario file that states {named}, or has them for several"
+                " folders; name the folder of the file with that command"
+            )
+        if named.has_file and named.key not in files:
             raise UnreadableError(f"{folder} contains no file with the hash of {named}")
     return files | _firmware_files(scenario, folder)
 
@@ -162,6 +196,11 @@ def _hashed(paths: Iterator[Path]) -> Iterator[tuple[str, Path]]:
             yield sha256(path.read_bytes()).hexdigest(), path.resolve()
 
 
+def _key(source: Source, params: Params) -> str:
+    is_program = isinstance(source, ProgramSource)
+    return program_key(program_of(params), source.sha256) if is_program else source.sha256
+
+
 def _located(source: Source, file: Path) -> Source:
     """Point a source at its file. A built-in file may be newer than the recorded hash."""
     digest = sha256(file.read_bytes()).hexdigest() if file.parent == SHIPPED else source.sha256
@@ -175,7 +214,7 @@ class RecordedParts:
         named = named_controllers(spool.scenario)
         self._files = shipped_files() if named and files is None else files or {}
         self.substituted = [
-            controller for controller in named if controller.sha256 not in self._files
+            controller for controller in named if controller.key not in self._files
         ] + [
             firmware
             for firmware in named_firmware(spool.scenario)
@@ -191,9 +230,16 @@ class RecordedParts:
 
     def import_folder(self, named: NamedController) -> Path:
         """Return the folder from which a permitted class is imported."""
-        file = self._files[named.sha256]
+        file = self._files[named.key]
         depth = named.reference.count(".") if file.suffix == ".py" else 0
         return file.parents[min(depth, len(file.parents) - 1)]
+
+    def with_program_paths(self, scenario: Scenario) -> Scenario:
+        """Return a recorded scenario with the folders of its permitted JSON programs."""
+        programs = (each for each in named_controllers(scenario) if isinstance(each, NamedProgram))
+        paths = {each.sha256: str(self._files[each.key]) for each in programs}
+        rig = structs.replace(scenario.rig, sources=scenario.rig.sources | paths)
+        return structs.replace(scenario, rig=rig)
 
     def preview(self, chunk: RecordChunk) -> None:
         """Store the recorded output of a chunk, some time before the chunk is replayed."""
@@ -202,7 +248,7 @@ class RecordedParts:
 
     def servo(self, source: Source, config: BoardConfig, incarnation: int) -> Controller:
         """Return the servo of a board."""
-        file = self._files.get(source.sha256)
+        file = self._files.get(_key(source, config.controller_params))
         if file is not None:
             return self._executed.servo(_located(source, file), config, incarnation)
         return RecordedServo(self._answers, config, incarnation)
@@ -221,7 +267,7 @@ class RecordedParts:
 
     def rule(self, source: Source, config: BoardConfig, incarnation: int) -> ElectionRule:
         """Return the election rule of a board."""
-        file = self._files.get(source.sha256)
+        file = self._files.get(_key(source, config.rule_params))
         if file is not None:
             return self._executed.rule(_located(source, file), config, incarnation)
         return RecordedRule(self._answers, config, incarnation)

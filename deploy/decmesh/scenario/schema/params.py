@@ -6,7 +6,9 @@ from typing import Annotated, Any
 
 from pydantic import AfterValidator
 
+from module_agent.custom.program import COMMAND, FOLDER
 from protocol.robot.scenario import PARAM_LENGTH_MAX, PARAM_NAME_PATTERN, PARAMS_MAX, Params
+from protocol.robot.settings import PATH_LENGTH_MAX
 
 
 def checked_params(table: dict[str, Any]) -> Params:
@@ -16,8 +18,10 @@ def checked_params(table: dict[str, Any]) -> Params:
     for name, value in table.items():
         if re.match(PARAM_NAME_PATTERN, name) is None:
             raise ValueError(f"invalid parameter name {name!r:.40}; use a Python identifier")
-        if isinstance(value, str | list | tuple) and len(value) > PARAM_LENGTH_MAX:
-            raise ValueError(f"{name} has length {len(value)}; the limit is {PARAM_LENGTH_MAX}")
+        has_paths = name in (COMMAND, FOLDER) and isinstance(value, str)
+        length_max = PATH_LENGTH_MAX if has_paths else PARAM_LENGTH_MAX
+        if isinstance(value, str | list | tuple) and len(value) > length_max:
+            raise ValueError(f"{name} has length {len(value)}; the limit is {length_max}")
         numbers = value if isinstance(value, list | tuple) else [value]
         if not (isinstance(value, str | bool) or all(map(_is_number, numbers))):
             raise ValueError(

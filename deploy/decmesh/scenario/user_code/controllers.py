@@ -8,6 +8,7 @@
 scenario, beside the scenarios that it extends, in the working directory and on the Python path.
 `servo.c:torque_nm` is a function in C or C++ if such a file is in one of these places, and if
 `servo.c` is not also the name of a Python module. `compiled` resolves it further.
+`program:Program` is the built-in adapter of a JSON program, unless there is a module `program`.
 """
 
 import hashlib
@@ -29,8 +30,10 @@ from decmesh.scenario.user_code.controller_check import (
     check_in_subprocess,
     interface_problem,
 )
+from decmesh.scenario.user_code.program_command import command_problem, hides_adapter
 from module_agent.custom.parameters import parameter_problem
-from module_agent.firmware.config import Source
+from module_agent.custom.program import REFERENCE
+from module_agent.firmware.config import ProgramSource, Source
 from module_agent.firmware.election.protocols import PROTOCOLS, NodeConfig
 from protocol.robot.settings import FUNCTION_REFERENCE
 from protocol.robot.step import COMPILED_SUFFIXES
@@ -128,6 +131,11 @@ def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -
                 controllers.errors.append(f"{path}: {objects[reference].__name__}: {problem}")
             continue
         file = _find_file(reference, [*folders, Path.cwd()])
+        if reference == REFERENCE and (file is None or hides_adapter(file, params)):
+            # `program_folders` identifies each of its uses.
+            controllers.sources[reference] = ProgramSource(reference, "", "")
+            controllers.errors.extend(_adapter_errors(path, file, params, folders))
+            continue
         if file is None:
             controllers.errors.append(f"{path}: {_not_found(reference, folders)}")
             continue
@@ -146,6 +154,15 @@ def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -
             controllers.errors.append(f"{path}: {problems[key]}")
     controllers.errors.extend(_unused_build_keys(tree, controllers.sources))
     return controllers._replace(errors=list(dict.fromkeys(controllers.errors)))
+
+
+def _adapter_errors(
+    path: str, module: Path | None, params: dict[str, Any], folders: Sequence[Path]
+) -> Iterator[str]:
+    if module is not None:
+        yield f"{path}: {module} hides the built-in {REFERENCE}; rename the file, e.g. to agent.py"
+    elif problem := command_problem(params, folders):
+        yield f"{path}: {REFERENCE}: {problem}"
 
 
 def resolve_compiled_paths(tree: dict[str, Any], folder: Path) -> None:
@@ -170,6 +187,11 @@ def resolve_compiled_paths(tree: dict[str, Any], folder: Path) -> None:
             table["controller"] = (
                 {k: tied(v) for k, v in value.items()} if by_joint else tied(value)
             )
+
+
+def is_adapter(reference: str, folders: Sequence[Path]) -> bool:
+    """Return whether a reference means the built-in adapter of JSON programs."""
+    return reference == REFERENCE and _find_file(reference, [*folders, Path.cwd()]) is None
 
 
 def is_compiled(source: Source) -> bool:

@@ -7,8 +7,10 @@ from typing import Any
 
 from decmesh.scenario.schema.params import checked_params
 from decmesh.scenario.user_code import controllers
+from decmesh.scenario.user_code.program_command import program_folder, program_source
+from module_agent.custom.program import COMMAND
 from module_agent.custom.sandbox import SandboxedRule
-from module_agent.firmware.config import Source
+from module_agent.firmware.config import ProgramSource, Source
 from module_agent.firmware.controller import ElectionRule
 from module_agent.firmware.election.protocols import PROTOCOLS, NodeConfig
 from protocol.robot.scenario import ScenarioError
@@ -42,4 +44,7 @@ def rule_factory(
     custom = controllers.find(tree, folders, lambda _source: True)
     if custom.errors:
         raise ScenarioError("\n".join(line.partition(": ")[2] for line in custom.errors))
-    return RuleFactory(name, params, custom.sources.get(name))
+    source = custom.sources.get(name)
+    if isinstance(source, ProgramSource):
+        source = program_source(str(params[COMMAND]), program_folder(params, folders))
+    return RuleFactory(name, params, source)

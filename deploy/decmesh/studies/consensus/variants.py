@@ -18,8 +18,10 @@ from decmesh.scenario.messages.validation_errors import error_lines
 from decmesh.scenario.schema.bus_table import BusTable, resolve_bus
 from decmesh.scenario.settings import hint, value_of
 from decmesh.scenario.ticks import rounding_notes, ticks_up
+from decmesh.scenario.user_code.controllers import is_adapter
 from decmesh.scenario.user_code.protocols import RuleFactory, rule_factory
 from decmesh.studies.consensus.step_choice import FILE_SUFFIXES, StepFirmware, find_step_firmware
+from module_agent.custom.program import REFERENCE
 from module_agent.firmware.config import Source
 from module_agent.firmware.election.protocols import PROTOCOLS
 from protocol.process.durations import seconds
@@ -32,6 +34,10 @@ NO_BUS, USER_FRAME = "none", "user"
 TICK_NS = 1_000_000
 TICK_NS_MIN, TICK_NS_MAX = 10_000, 1_000_000_000
 _ITEM_SEPARATOR = re.compile(r",(?![^\[\]]*\])")
+_OUTSIDE_QUOTES = r'(?=[^"]*(?:"[^"]*"[^"]*)*$)'
+_UNQUOTED_SEPARATOR = re.compile(_ITEM_SEPARATOR.pattern + _OUTSIDE_QUOTES)
+_BEFORE_KEY = r"/(?=\s*\w+=)" + _OUTSIDE_QUOTES
+"""The command of a JSON program keeps its spaces and slashes, and within quotes its commas."""
 
 
 class ProtocolChoice(NamedTuple):
@@ -103,9 +109,10 @@ class Variant(NamedTuple):
 def parse_protocols(text: str) -> list[ProtocolChoice]:
     """Parse `--protocol`. Raises ValueError."""
     protocols = []
-    for item in map(str.strip, _ITEM_SEPARATOR.split(text)):
+    separator = _UNQUOTED_SEPARATOR if REFERENCE in text else _ITEM_SEPARATOR
+    for item in map(str.strip, separator.split(text)):
         try:
-            protocols.append(_firmware(item) or _rule(item.replace(" ", "")))
+            protocols.append(_firmware(item) or _rule(item))
         except ScenarioError as error:
             raise ValueError(f"--protocol {item:.80}: {error}") from error
     return list(dict.fromkeys(protocols))
@@ -150,8 +157,10 @@ def _items(text: str) -> list[str]:
     return list(dict.fromkeys(_ITEM_SEPARATOR.split(text.replace(" ", ""))))
 
 
-def _rule(label: str) -> ProtocolChoice:
-    name, params = _with_settings(label, "--protocol")
+def _rule(item: str) -> ProtocolChoice:
+    is_program = is_adapter(item.partition("/")[0].strip(), ())
+    label = item if is_program else item.replace(" ", "")
+    name, params = _with_settings(label, "--protocol", _BEFORE_KEY if is_program else "/")
     factory = rule_factory(name, params)
     return ProtocolChoice(label, name, tuple(factory.params.items()), factory.source)
 
@@ -170,8 +179,8 @@ def _firmware(label: str) -> ProtocolChoice | None:
     return ProtocolChoice(label, label, firmware=find_step_firmware(path, params))
 
 
-def _with_settings(label: str, option: str) -> tuple[str, dict[str, Any]]:
-    name, *settings = label.split("/")
+def _with_settings(label: str, option: str, separator: str = "/") -> tuple[str, dict[str, Any]]:
+    name, *settings = map(str.strip, re.split(separator, label))
     if not all("=" in setting for setting in settings):
         raise ValueError(f"invalid {option} {label!r:.80}; expected NAME or NAME/KEY=VALUE")
     pairs = (setting.split("=", 1) for setting in settings)

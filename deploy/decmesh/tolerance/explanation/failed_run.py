@@ -24,6 +24,7 @@ from decmesh.metrics.judging.judgement import Status
 from decmesh.recording.recorded_events import recorded_tables
 from decmesh.recording.replay.custom import (
     SHIPPED,
+    NamedProgram,
     RecordedParts,
     named_controllers,
     permitted_files,
@@ -37,6 +38,7 @@ from decmesh.scenario.schema.event_tables import AnyEvent, InitialLinkFaultTable
 from decmesh.scenario.schema.units import Table, duration
 from decmesh.scenario.settings import put, value_of
 from decmesh.scenario.specification import ALLOW, allowed_in, without_claims
+from decmesh.scenario.user_code.program_folders import has_programs, with_relative_folders
 from decmesh.scenario.writing import EXTENDS, scenario_text, toml
 from decmesh.stability.redundancy import Suggestion
 from decmesh.tolerance.explanation.factors import Factors, Selection
@@ -117,6 +119,8 @@ class FailedRun:
         if self.file is None:
             if isinstance(self.custom, RecordedParts) and self.scenario.has_step_boards:
                 tree |= _located_boards(self.scenario, self.custom, folder)
+            if has_programs(self.scenario):
+                tree = with_relative_folders(tree, {}, folder, ())
             return toml({key: value for key, value in tree.items() if value})
         return scenario_text(without_claims(tree), self.file, folder)
 
@@ -124,7 +128,8 @@ class FailedRun:
         """Return the `PYTHONPATH` with which a file in `folder` finds a recording's classes."""
         if not isinstance(self.custom, RecordedParts):
             return ""
-        needed = set(map(self.custom.import_folder, named_controllers(self.scenario)))
+        named = named_controllers(self.scenario)
+        needed = {self.custom.import_folder(n) for n in named if not isinstance(n, NamedProgram)}
         searched = {path.resolve() for path in (SHIPPED, folder, Path.cwd())}
         return os.pathsep.join(os.path.relpath(path) for path in sorted(needed - searched))
 
@@ -168,7 +173,8 @@ def from_recording(analysis: RunAnalysis, custom: CustomParts) -> FailedRun:
         leader_events=(),
         failsafe=Origin(recording.facts).failsafe(run.scenario, 0),
     )
-    tree = scenario_tables(scenario) | recorded_tables(recording, ticks)
+    located = custom.with_program_paths(scenario) if isinstance(custom, RecordedParts) else scenario
+    tree = scenario_tables(located) | recorded_tables(recording, ticks)
     tree[ALLOW] = list(analysis.allow)
     if any(named.sha256 in shipped_files() for named in named_controllers(scenario)):
         tree = {EXTENDS: "paper"} | tree  # The built-in controllers are in its folder.
