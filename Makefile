@@ -55,7 +55,7 @@ lint: .venv/dev
 	@if command -v clang-format >/dev/null; then clang-format --dry-run --Werror $(C_LINTED); \
 	  else echo "clang-format is not installed: skipping the C format check"; fi
 	@if command -v biome >/dev/null; then biome lint --error-on-warnings; \
-	  else echo "biome is not installed: skipping the check of the live page"; fi
+	  else echo "biome is not installed: skipping the check of JavaScript and CSS"; fi
 	$(BIN)/mypy
 
 # Everything but hal_*.c is portable C11: implement hal.h to run it elsewhere.

@@ -91,7 +91,7 @@ class Program:
         except LineError as error:
             if isinstance(error, LineTimeoutError) and not is_start:
                 _hung.add(self._key)
-            raise self._failure(f"received '{message['type']}' and {error}") from None
+            raise self._failure(str(error)) from None
         finally:
             call_counter.awaited = None
         try:

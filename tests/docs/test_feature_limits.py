@@ -137,13 +137,14 @@ COMMAND_FEATURES = {
     "External program": [("command", PROGRAM)],
     "Serial chip": [("serial", *SERIAL)],
     "Two legs": [("two legs", "body.legs=2")],
-    "C code, emulated chips, external programs": [
-        ("cannot package", setting)
-        for setting in (
-            STEP,
-            f"board.hip.controller={TEMPLATES}/servo/servo.c:torque_nm",
-            CHIP,
-            PROGRAM,
+    "C code, emulated chips, JSON programs, external programs": [
+        ("cannot package", *settings)
+        for settings in (
+            [STEP],
+            [f"board.hip.controller={TEMPLATES}/servo/servo.c:torque_nm"],
+            [CHIP],
+            ["election=program:Program", "election.params.command=cat"],
+            [PROGRAM],
         )
     ],
 }

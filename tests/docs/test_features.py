@@ -17,11 +17,12 @@ import pytest
 from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
 from module_agent.assembly import build_board
-from module_agent.firmware.config import BoardConfig, board_config
+from module_agent.firmware.config import BoardConfig, ProgramSource, board_config
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.frames import TorqueFrame, decode
 from tests.decmesh.emulation import needs_emulator, needs_mujoco
 from tests.docs.documents import CHAPTERS, ROOT, blocks, matches, session, text_of
+from tests.module_agent.custom.programs import AGENT
 from tests.module_agent.step.projects import needs_compiler
 from tests.realtime.robot import RealtimeRobot
 
@@ -97,6 +98,14 @@ BOARDS = {
         ["board.{joint}.controller=computed_torque:ComputedTorque"],
         "Python controller",
         lambda board: board.controller and not board.compiled,
+    ),
+    "JSON program": Feature(
+        [
+            "board.{joint}.controller=program:Program",
+            f"board.{{joint}}.params.command=\"{{{{python}}}} -IS '{AGENT}'\"",
+        ],
+        "JSON program",
+        lambda board: isinstance(board.controller, ProgramSource),
     ),
     "Controller in C, host library": Feature(
         [LAW], "controller in C", lambda board: board.compiled and not board.mcu, [needs_compiler]

@@ -2,10 +2,12 @@
 
 import json
 import re
+import shutil
 from pathlib import Path
 
 import pytest
 
+import decmesh
 from decmesh.scenario.load import load
 from tests.decmesh.emulation import needs_emulator
 from tests.docs.documents import (
@@ -24,6 +26,7 @@ from tests.module_agent.step.projects import needs_compiler
 pytestmark = pytest.mark.slow
 
 GUIDE = CHAPTERS / "your-code.md"
+needs_node = pytest.mark.skipif(shutil.which("node") is None, reason="needs Node.js")
 
 
 def guide_steps(start_text: str, *, until: str) -> list[Block]:
@@ -49,7 +52,8 @@ def test_the_guide_opens_with_the_documented_output(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("start", "until"),
     [
-        pytest.param("my_servo.py", "--template servo", id="python"),
+        pytest.param("my_servo.py", "agent.js", id="python"),
+        pytest.param("agent.js", "--template servo", id="javascript", marks=needs_node),
         pytest.param("--template servo", "deploy.boards.hip_board", id="c", marks=needs_compiler),
         pytest.param("deploy.boards.hip_board", "--template minimal", id="process"),
         pytest.param("--template minimal", "--template serial", id="chip", marks=needs_emulator),
@@ -59,6 +63,27 @@ def test_the_guide_prints_the_documented_output(start: str, until: str, tmp_path
     steps = guide_steps(start, until=until)
     assert any(step.kind == "text" for step in steps)
     check(steps, run_blocks(steps, tmp_path))
+
+
+@needs_node
+def test_the_agent_in_javascript_moves_the_robot_as_the_same_law_in_python(tmp_path: Path) -> None:
+    files = {block.file: block.text for block in blocks(GUIDE) if block.file}
+    assert files["agent.js"] == text_of(ROOT / "deploy/examples/agent.js")
+    assert len(files["agent.js"].splitlines()) <= 30
+    for name in ("agent.js", "node.toml", "my_servo.py", "robot.toml"):
+        (tmp_path / name).write_text(files[name], encoding="utf-8")
+    faults = {
+        "run.duration_s": 1.0,
+        "link.loss": 0.2,
+        "event": [{"at_s": 0.3, "do": "unplug", "joint": "knee", "duration_s": 0.05}],
+    }
+    in_node = decmesh.Scenario(tmp_path / "node.toml", faults)
+    gains = {name: in_node[f"board.knee.params.{name}"] for name in ("kp", "kd")}
+    (tmp_path / "python.toml").write_text('extends = "paper"\ncontroller.knee = "my_servo:Servo"')
+    in_python = decmesh.run(tmp_path / "python.toml", set=faults | {"board.knee.params": gains})
+    motion = in_python.ticks.state_sha256
+    assert decmesh.run(in_node).ticks.state_sha256 == motion
+    assert decmesh.run("paper", set=faults).ticks.state_sha256 != motion
 
 
 @pytest.mark.processes

@@ -212,10 +212,10 @@ def _validate_and_resolve(
     assert table is not None
     try:
         scenario = _resolve(path.stem, table, custom.sources, folders, body)
+        if any(isinstance(each, ProgramSource) for each in custom.sources.values()):
+            scenario = with_programs(scenario, folders)
     except ConflictError as error:
         raise ScenarioError(f"{path}: {error}") from error
-    if any(isinstance(each, ProgramSource) for each in custom.sources.values()):
-        scenario = with_programs(scenario, folders)
     if overridden := overridden_controllers(path, source.tree):
         scenario = replace(scenario, rig=replace(scenario.rig, overridden_controllers=overridden))
     scenario = _checked(path, table, with_rounds_for_medium(scenario) if is_automatic else scenario)

@@ -83,7 +83,7 @@ def _missing_file(argv: Sequence[str], folder: Path) -> str | None:
     if "/" in name and not os.access(file, os.X_OK):
         return f"{file} is not executable; run chmod +x on it, or put its interpreter first"
     # Only an interpreter's first argument is certain to be an input.
-    script = argv[1] if len(argv) > 1 and "/" not in name else ""
+    script = argv[1] if len(argv) > 1 and ("/" not in name or Path(name).is_absolute()) else ""
     is_script = Path(script).suffix in SCRIPT_SUFFIXES and not script.startswith("-")
     if is_script and not os.path.exists(folder / script):  # noqa: PTH110 - never raises
         return f"{script} not found in {folder}; put it there, or correct the path"

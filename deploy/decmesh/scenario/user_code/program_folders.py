@@ -23,7 +23,13 @@ from decmesh.scenario.user_code.program_command import (
     program_source,
 )
 from module_agent.custom.program import COMMAND, FOLDER, REFERENCE
-from protocol.robot.scenario import BoardSettings, CustomClass, ElectionSettings, Scenario
+from protocol.robot.scenario import (
+    BoardSettings,
+    ConflictError,
+    CustomClass,
+    ElectionSettings,
+    Scenario,
+)
 
 Tree = dict[str, Any]
 Owner = TypeVar("Owner", BoardSettings, ElectionSettings)
@@ -71,7 +77,10 @@ def has_programs(scenario: Scenario) -> bool:
 
 
 def with_programs(scenario: Scenario, folders: Sequence[Path]) -> Scenario:
-    """Identify each use of the adapter by its command, and move its folder to `rig.sources`."""
+    """Identify each use of the adapter by its command, and move its folder to `rig.sources`.
+
+    Raises `ConflictError` in realtime, where a joint would be limp while its program starts.
+    """
     sources: dict[str, str] = {}
     folders_of: dict[str, list[Path]] = {}
 
@@ -79,6 +88,12 @@ def with_programs(scenario: Scenario, folders: Sequence[Path]) -> Scenario:
         custom = getattr(owner, field)
         if custom is None or custom.reference != REFERENCE:
             return owner
+        if scenario.realtime is not None:
+            key = f"board.{owner.joint}" if isinstance(owner, BoardSettings) else "election"
+            raise ConflictError(
+                f"{key}.{field}: a JSON program ({REFERENCE}) is not supported in realtime mode;"
+                " use lockstep, or a class in Python"
+            )
         command, folder = str(owner.params[COMMAND]), program_folder(owner.params, folders)
         if folder not in (known := folders_of.setdefault(command, [])):
             known.append(folder)
