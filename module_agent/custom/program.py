@@ -21,7 +21,6 @@ from module_agent.firmware.controller import Round, ServoInput, Vote
 from module_agent.firmware.election.protocols import NodeConfig
 from protocol.process.line_process import (
     FLUSH,
-    LOG,
     LineError,
     LineProcess,
     LineTimeoutError,
@@ -38,6 +37,7 @@ START_TIMEOUT_S = 30.0
 REPLY_TIMEOUT_S = 10.0
 REPEAT_TIMEOUT_S = 2.0
 """The timeout in a search for faults, which provokes the same hang again and again."""
+LOG = "write logs to standard error"
 _hung: set[tuple[Path, str]] = set()
 """The folder and command of each program that has hung after its start."""
 
@@ -87,18 +87,21 @@ class Program:
         call_counter.awaited = self._awaited
         try:
             timeout_s = START_TIMEOUT_S if is_start else self._reply_timeout_s()
-            line = self._process.exchange(msgspec.json.encode(message), timeout_s)
+            line, rest = self._process.exchange(msgspec.json.encode(message), timeout_s)
         except LineError as error:
             if isinstance(error, LineTimeoutError) and not is_start:
                 _hung.add(self._key)
-            raise self._failure(str(error)) from None
+            raise self._failure(str(error)) from error
         finally:
             call_counter.awaited = None
         try:
-            return msgspec.json.decode(line, type=reply)
+            decoded = msgspec.json.decode(line, type=reply)
         except (ValueError, RecursionError) as error:
             problem = _reply_problem(line, error, messages.EXAMPLES[reply])
             raise self._failure(f"replied to '{message['type']}' with {problem}") from None
+        if rest:
+            raise self._failure(f"wrote a further line, {shown(rest)}; reply with one, and {LOG}")
+        return decoded
 
     def _reply_timeout_s(self) -> float:
         is_repeat = self._key in _hung and getattr(call_counter.published, "is_search", False)

@@ -24,11 +24,14 @@ EXIT_TIMEOUT_S = 2.0
 """Time for a process that has closed its output to exit."""
 SHOWN_CHARACTERS = 60
 FLUSH = "end each reply with a newline, and flush standard output"
-LOG = "write logs to standard error"
 
 
 class LineError(Exception):
     """The process did not answer with one line. The text continues "the program …"."""
+
+
+class LineStartError(LineError, OSError):
+    """This machine could not execute the program."""
 
 
 class LineTimeoutError(LineError):
@@ -65,8 +68,8 @@ class LineProcess:
         for descriptor in (self._stdout, self._stderr):
             self._poll.register(descriptor, select.POLLIN)
 
-    def exchange(self, line: bytes, timeout_s: float) -> bytes:
-        """Send a line and return the reply, both without the newline. Raises `LineError`."""
+    def exchange(self, line: bytes, timeout_s: float) -> tuple[bytes, bytes]:
+        """Send a line; return the reply and any output after its newline. Raises `LineError`."""
         unsent, received = line + b"\n", b""
         waited_s, polled_s = 0.0, time.monotonic()
         while b"\n" not in received:
@@ -81,9 +84,7 @@ class LineProcess:
             now_s = time.monotonic()
             waited_s, polled_s = waited_s + min(now_s - polled_s, 2.0 * POLL_S), now_s
         reply, _, rest = received.partition(b"\n")
-        if rest:
-            raise LineError(f"replied with several lines, {shown(received)}; send one, and {LOG}")
-        return reply
+        return reply, rest
 
     def _write(self, content: bytes) -> bytes:
         """Write as much as the pipe takes, and return the rest."""
@@ -107,7 +108,7 @@ class LineProcess:
             code = self._process.wait(EXIT_TIMEOUT_S)
         except subprocess.TimeoutExpired:
             raise LineError("closed its standard output; keep it open for the replies") from None
-        raise LineError(_exit_text(code))
+        raise _exit_error(code)
 
 
 def shown(content: bytes) -> str:
@@ -116,18 +117,18 @@ def shown(content: bytes) -> str:
     return ascii(text[:SHOWN_CHARACTERS]) + ("..." if len(text) > SHOWN_CHARACTERS else "")
 
 
-def _exit_text(code: int) -> str:
+def _exit_error(code: int) -> LineError:
     if code in (supervisor.CANNOT_EXECUTE, supervisor.NOT_FOUND):
-        return (
+        return LineStartError(
             f"could not be executed (exit code {code}); check that it is built for this machine,"
             " or that its #! line names an installed interpreter"
         )
     if code == 0:
-        return "exited with code 0; keep reading lines until the input ends"
+        return LineError("exited with code 0; keep reading lines until the input ends")
     number = -code if code < 0 else code - supervisor.SIGNALLED
     names = {each.value: each.name for each in signal.Signals}
     ending = f"was killed by {names[number]}" if number in names else f"exited with code {code}"
-    return f"{ending}; see its standard error, or run it in a debugger"
+    return LineError(f"{ending}; see its standard error, or run it in a debugger")
 
 
 def _descriptors(process: subprocess.Popen[bytes]) -> list[int]:

@@ -92,8 +92,8 @@ def test_measure_consensus_takes_a_command_with_arguments(tmp_path: Path, monkey
     table = api.measure_consensus(
         boards=3, graph="line", loss=0.3, epochs=30, protocol=protocols, workers=1
     )
-    assert list(table["protocol"]) == protocols
-    assert len(set(table["agreed"])) == 1
+    assert [row["protocol"] for row in table] == protocols
+    assert len({(row["agreed_epochs"], row["enabled_1"]) for row in table}) == 1
 
 
 OWNER = """

@@ -123,6 +123,7 @@ FAILURES = [
     ("tick", "sys.exit()", "exited with code 0"),
     ("tick", "import os; os.kill(os.getpid(), 9)", "SIGKILL"),
     ("tick", printing(""), "not JSON"),
+    ("tick", printing('debug\n{"torque_nm": 1}'), "'debug', which is not JSON"),
     ("tick", printing('{"torque_nm": NaN}'), "not JSON"),
     ("tick", r"sys.stdout.buffer.write(b'\xff\x1b[0m\n')", "not JSON"),
     ("tick", printing("[" * 5000), "not JSON"),
@@ -132,7 +133,7 @@ FAILURES = [
     ("tick", printing('{"torque_nm": 1e999}'), "1e999"),
     ("tick", printing('{"torque_nm": "1"}'), "got str in torque_nm"),
     ("tick", printing('{"torque_nm": 1, "torq\\n": 2}'), "unknown field torq"),
-    ("tick", printing('{"torque_nm": 1}\n{"torque_nm": 2}'), "several lines"),
+    ("tick", printing('{"torque_nm": 1}\n{"torque_nm": 2}'), "a further line"),
     ("tick", "while True: sys.stdout.write('x' * 999)", "without a newline"),
     ("round", printing(BEST.format(-1, 0, "true")), "best.urgency"),
     ("round", printing(BEST.format(1, 0.5, "true")), "best.board"),
@@ -219,7 +220,7 @@ def test_a_program_moves_the_robot_as_a_class_does(tmp_path: Path, base, joint, 
         "link.loss": 0.3,
         "event": [
             {"at_s": 0.02, "do": "unplug", "joint": sided, "duration_s": 0.02},
-            {"at_s": 0.07, "do": "sensor", "joint": sided, "sensor": "encoder", "fault": "nan"},
+            {"at_s": 0.07, "do": "sensor", "joint": sided, "sensor": "encoder", "fault": "garbage"},
         ],
     }
     file = project(tmp_path, ON_KNEE.replace("knee", joint) + AS_RULE, base)
@@ -227,5 +228,6 @@ def test_a_program_moves_the_robot_as_a_class_does(tmp_path: Path, base, joint, 
     assert running_in(tmp_path) == []
     assert not result.summary["faults"]
     (tmp_path / "servo.py").write_text(SERVO)
-    file = project(tmp_path, f'board.{joint}.controller = "servo:Servo"', base)
+    tables = f'election = "max-consensus"\nboard.{joint}.controller = "servo:Servo"'
+    file = project(tmp_path, tables, base)
     assert decmesh.run(file, set=faults).ticks.state_sha256 == result.ticks.state_sha256
