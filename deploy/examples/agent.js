@@ -25,5 +25,6 @@ const handlers = {
 
 readline.createInterface({ input: process.stdin }).on("line", (line) => {
   const message = JSON.parse(line);
-  console.log(JSON.stringify(handlers[message.type](message)));
+  const handler = handlers[message.type];
+  console.log(JSON.stringify(handler(message)));
 });

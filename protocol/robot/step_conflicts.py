@@ -83,8 +83,7 @@ def _mix_conflict(rig: RigSettings, board: BoardSettings, other: BoardSettings) 
         "an external program": board.joint in rig.commands,
         "a board with a controller in C": board.compiled is not None,
         "mailbox firmware": board.mcu is not None,
-        "a board with a JSON program": board.controller is not None and board.controller.is_program,
-        "a board with a Python controller": board.controller is not None,
+        "a board with a JSON program or a Python controller": board.controller is not None,
     }
     kind = next((kind for kind, applies in kinds.items() if applies), "a built-in board")
     return (
