@@ -291,13 +291,14 @@ class RunMetrics:
         """The causes of the failed elections; None if none failed."""
         if self.epochs is None or not self.failed_elections:
             return None
-        bus, forecast, paused = (self.whole or self).bus, None, None
+        bus, forecast, paused, boards = (self.whole or self).bus, None, None, None
         if self.whole is not None:
             leg = [*self.whole.legs.values()].index(self)
             forecast = leg_forecast(self.whole.trajectory.scenario, leg)
             paused = paused_winners(self.whole.trajectory, leg, self.epochs)
+            boards = self.whole.trajectory.scenario.legs[leg]
         times = self.realtime_times
-        return election_failures(self.trajectory, self.epochs, bus, times, forecast, paused)
+        return election_failures(self.trajectory, self.epochs, bus, times, forecast, paused, boards)
 
     @property
     def has_unprovoked_election_failures(self) -> bool:

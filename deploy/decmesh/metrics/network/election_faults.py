@@ -9,7 +9,7 @@ Each failed election is attributed to the faults of the first group that has one
 2. Faults that kept a board from driving its joint, if all boards agreed but none was enabled.
 3. An overloaded bus.
 4. Loss, if it is frequent enough to have hit that many elections, and delay, if the rounds are too
-   few for it.
+   few for it. With custom code, the loss must have hit a vote (`lost_votes`).
 5. A cut or a missing board shortly before the election. This needs a built-in rule.
 6. A crashed or unresponsive board, or a silent link, during the election or the one before.
 7. In realtime, a deadline that a board missed during the election, or a gap in the plant's
@@ -22,7 +22,7 @@ board. It failed only by the definition of agreement, which the rule can replace
 """
 
 from collections import Counter, deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
 from itertools import groupby
 from math import inf, sqrt
@@ -44,6 +44,7 @@ from decmesh.metrics.injected.faults import (
 )
 from decmesh.metrics.injected.silent_boards import silent_boards
 from decmesh.metrics.network.bus import BusSummary
+from decmesh.metrics.network.lost_votes import follows_lost_vote
 from decmesh.recording.epochs import ELECTION_FAULTS, Epochs
 from decmesh.recording.estimate_agreement import ESTIMATE_ADVICE
 from decmesh.recording.realtime_times import RealtimeTimes
@@ -97,10 +98,12 @@ def election_failures(
     times: RealtimeTimes | None = None,
     forecast: BusForecast | None = None,
     paused: Flags | None = None,
+    boards: Sequence[int] | None = None,
 ) -> ElectionFailures:
     """Name the faults that made elections fail, and the settings that `check` would change.
 
-    For one of two legs, `forecast` is its `leg_forecast`, and `paused` its `paused_winners`.
+    For one of two legs, `forecast` is its `leg_forecast`, `paused` its `paused_winners`, and
+    `boards` the indices of its boards in the robot.
     """
     scenario, failed = run.scenario, _FailedElections(run, epochs)
     election = scenario.election
@@ -126,7 +129,7 @@ def election_failures(
         failed.attribute([_Suspect(Fault(0, run.end_tick, "the overloaded bus"))], only=by_network)
     delays = list(_link_faults(run, DELAYS))
     undelayed = failed.unexplained & by_network
-    failed.attribute(losses, only=by_network)
+    failed.attribute(losses, only=by_network & _may_be_lost(run, epochs, boards)[failed.rows])
     if election.air is not None and not delays:  # The analysis of this channel is slow.
         needs_advice = bool(failed.unexplained.any())
     fix = election_remedy(_with_recorded_links(run), forecast) if needs_advice else ""
@@ -148,6 +151,16 @@ def election_failures(
         fix = election_remedy(_with_recorded_links(run), after_fault=True)
     text = failed.text(fix, [suspect.fault for suspect in breakdowns])
     return ElectionFailures(text, is_unprovoked, is_due_to_misses)
+
+
+def _may_be_lost(run: Trajectory, epochs: Epochs, boards: Sequence[int] | None) -> Flags:
+    """Mark the elections that loss can explain; all, unless custom code votes in link frames."""
+    scenario = run.scenario
+    is_custom = scenario.election.rule is not None or bool(scenario.rig.commands)
+    if not is_custom or scenario.realtime or scenario.election.air or scenario.has_step_boards:
+        return np.ones(len(epochs.number), dtype=bool)
+    losses = faulty_links(run, _only(LOSSES))
+    return follows_lost_vote(scenario, epochs, losses, boards or range(len(run.joints)))
 
 
 def _unanimous(run: Trajectory, epochs: Epochs, rows: Integers) -> Flags:
