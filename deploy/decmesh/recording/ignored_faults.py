@@ -4,7 +4,7 @@ The receiver of a link injects its faults (S14), so a program that uses every fr
 built-in receiver runs beside each program here, on empty frames, and their receipts are compared.
 
 1. A program ignores a fault if it uses a frame that the fault drops, or uses a delayed one early.
-2. A program that reports no frame at all on a link gives no evidence that its faults acted.
+2. A program that reports no frame of a link from its first fault on gives no evidence of it.
 3. Using a frame late, or omitting some, is no error: it makes no fault milder.
 4. Only lockstep is checked. In realtime, a receipt does not identify its frames.
 """
@@ -31,7 +31,7 @@ class IgnoredFault(NamedTuple):
     sender: str
     receiver: str
     frames: int
-    """The frames that were used although dropped or delayed; 0 if no frame was reported at all."""
+    """The frames that were used although dropped or delayed; 0 if it reported no frame."""
     first_tick: int
     """The sending tick of the first of them, or else of the first frame with a fault."""
 
@@ -111,8 +111,9 @@ class _LinkCheck:
         is_faulty = model.faulty_tick == tick - 1
         if is_faulty and self._first_fault_tick is None:
             self._first_fault_tick = tick - 1
-        self._was_due |= reference.heard_mask != 0
-        self._was_reported |= reported_mask != 0
+        if self._first_fault_tick is not None:
+            self._was_due |= reference.heard_mask != 0
+            self._was_reported |= reported_mask != 0
         withheld_mask = (self._withheld_mask << 1 | is_faulty) & ~reference.heard_mask
         self._withheld_mask = withheld_mask & ~reported_mask & RECEIPT_BITS
         if ignored_mask := withheld_mask & reported_mask:

@@ -147,6 +147,13 @@ def test_a_program_that_reports_no_frame_is_found_only_on_a_link_with_faults():
     assert is_mute(CUT.replace('"knee-hip"', '"hip-knee", one_way=true')) == []
 
 
+def test_receipts_from_before_the_first_fault_are_no_evidence():
+    spool = run_with_program(CUT, lacks=[])
+    muted = with_masks(spool, lambda _mask: 0).ticks
+    ticks = [a if a.tick < 0 else b for a, b in zip(spool.ticks, muted, strict=True)]
+    assert findings(spool._replace(ticks=ticks)) == [IgnoredFault("knee", "hip", 0, 49)]
+
+
 def test_a_receipt_may_be_any_number():
     spool = with_masks(run_with_program(CUT), lambda _mask: 2**64 - 1)
     assert findings(spool) == [IgnoredFault("knee", "hip", 20, 49)]

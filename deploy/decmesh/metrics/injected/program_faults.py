@@ -19,14 +19,14 @@ def ignored_fault_warning(scenario: Scenario, fault: IgnoredFault) -> LostEvent:
     at = f"at {tick * scenario.run.tick_s:.3f} s"
     if frames:
         finding = (
-            f"had no effect on {receiver}: its program used {counted(frames, 'frame')} from"
+            f"were not all applied on {receiver}: its program used {counted(frames, 'frame')} from"
             f" {sender} that they drop or delay, first {at}"
         )
         fix = "the program must inject link faults itself"
     else:
         finding = (
             f"were not tested on {receiver}: they began {at}, but its program reported no frame"
-            f" from {sender} in the whole run"
+            f" from {sender} since"
         )
         fix = "the program must inject link faults itself and report its frames in heard_mask"
     return LostEvent(f"the faults of link {link} {finding}; {fix}, {EXAMPLE}", joint=receiver)
