@@ -51,7 +51,7 @@ def log(
         raise typer.BadParameter(line, param_hint="--joint")
     ticks = time_range(start, end).ticks(source.scenario.run.tick_s)
     if frames:
-        print_frames(source, ticks, joint, as_json=as_json)
+        print_frames(source, ticks, joint, warm_up=start is None, as_json=as_json)
         return
     entries = (entry for entry in log_lines(source, ticks) if joint in (None, entry.joint))
     if as_json:

@@ -14,7 +14,9 @@ STATUS_WIDTH = len("lost (no-receiver)")
 DECIMALS_MIN, DECIMALS_MAX = 3, 9
 
 
-def print_frames(source: RecordSource, ticks: range, joint: str | None, *, as_json: bool) -> None:
+def print_frames(
+    source: RecordSource, ticks: range, joint: str | None, *, warm_up: bool, as_json: bool
+) -> None:
     """Print the link frames of a range of ticks, from or to a joint. Raises `FailedError`."""
     scenario = source.scenario
     if scenario.realtime is not None:
@@ -23,7 +25,8 @@ def print_frames(source: RecordSource, ticks: range, joint: str | None, *, as_js
             " scenario in lockstep, or watch them with a Zenoh subscriber"
         )
         raise FailedError(ExitCode.BAD_INPUT, line)
-    frames = _noting_missing_content(link_frames(source, ticks, joint), scenario)
+    shown = (frame for frame in link_frames(source, ticks, joint) if warm_up or frame.tick >= 0)
+    frames = _noting_missing_content(shown, scenario)
     if (first := next(frames, None)) is None:
         log(f"{source.name} has no link frames for these joints and times")
     selected = () if first is None else chain([first], frames)

@@ -64,6 +64,12 @@ def test_text_and_json_describe_the_same_frames(recording):
         assert status != "late" or f" by {frame['late_ticks'] / 2:g} ms" in line
 
 
+@pytest.mark.parametrize(("start", "has_warm_up"), [([], True), (["--start", "0s"], False)])
+def test_any_start_omits_the_warm_up(recording, start, has_warm_up):
+    result = decmesh("log", recording, "--frames", "--json", "--end", "1ms", *start)
+    assert (json.loads(result.stdout)["frames"][0]["tick"] < 0) == has_warm_up
+
+
 def test_an_empty_selection_is_valid_json_with_a_note(recording):
     result = decmesh("log", recording, "--frames", "--json", "--start", "1min")
     assert (result.returncode, json.loads(result.stdout)) == (ExitCode.OK, {"frames": []})
