@@ -2,7 +2,6 @@
 
 import socket
 import sys
-from contextlib import nullcontext
 from types import SimpleNamespace
 
 import pytest
@@ -24,7 +23,7 @@ def test_a_neighbour_is_disconnected_before_the_session_is_reopened(monkeypatch)
     def time_out():
         raise EnrolmentTimeoutError
 
-    sessions = iter([(nullcontext(), None)])
+    sessions = iter([(SimpleNamespace(close=lambda: None), None)])
     loop = SimpleNamespace(run=time_out)
     loop.membership = SimpleNamespace(network=SimpleNamespace(boot=1))
     monkeypatch.setattr(runtime, "_join", lambda *_: next(sessions))
