@@ -117,7 +117,7 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
         until = "the end" if until_s is None else f"{until_s:.2f} s"
         message = (
             f"{joint} was up to {error_deg:.0f}° off its reference from {from_s:.2f} s to {until}"
-            f"{', with no board driving it' if undriven else ''}"
+            f"{', in the end with no board driving it' if undriven else ''}"
             f"{part_faults(run, [joint], from_s, until_s)}"
         )
         yield RunVerdict(VerdictKind.OFF_REFERENCE.value, message, joint)
