@@ -12,6 +12,7 @@ import pytest
 
 import decmesh as api
 from decmesh.scenario.load import load
+from decmesh.sweep.program_files import REUSE_NOTE
 from plant_server.spool.spool import recorded_scenario
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import canonical
@@ -71,14 +72,29 @@ def test_an_edit_repeats_the_runs_of_a_journal(tmp_path: Path):
         options = "--vary", "board.knee.params.kp=300", "--workers", "1", "--out", folder / "out"
         result = decmesh("study", folder / "robot.toml", *options, "--json")
         assert result.returncode == ExitCode.OK, result.stderr
+        assert (REUSE_NOTE in " ".join(result.stderr.split())) != starts.exists()
         return starts.exists()
 
+    (file.parent / "gains").write_text("300")
+    (file.parent / "agent.log").write_text("first")
     assert starts_program(file.parent)
     copy = shutil.copytree(file.parent, tmp_path / "b")
+    (copy / "agent.log").write_text("second")
     assert not starts_program(copy)
+    (copy / "gains").write_text("-300")
+    assert starts_program(copy)
     with (copy / "lib/agent.py").open("a") as source:
         source.write("# An edit.\n")
     assert starts_program(copy)
+
+
+def test_the_own_run_of_a_test_is_never_reused(tmp_path: Path):
+    """No journal watches the edited file, which is outside the program's folder."""
+    file = project(tmp_path / "a", ON_KNEE.replace(COMMAND, "sh -c '. ../start'"))
+    (tmp_path / "start").write_text(f"exec '{sys.executable}' -IS agent.py")
+    assert decmesh("test", file, "--out", tmp_path / "out").returncode == ExitCode.OK
+    (tmp_path / "start").write_text("exit 3")
+    assert "exited with code 3" in decmesh("test", file, "--out", tmp_path / "out").stdout
 
 
 def test_measure_consensus_takes_a_command_with_arguments(tmp_path: Path, monkeypatch):

@@ -11,6 +11,7 @@ from decmesh.evaluation.policy import Policy
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.failsafe import advises_rules
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.scenario.user_code.program_folders import has_programs
 from decmesh.sweep.runner import journal_key
 from decmesh.work_count import TickMeter, metered
 from plant_server.body.step_memo import memoised_steps
@@ -43,8 +44,11 @@ class OwnRun(NamedTuple):
             return evaluate(self.scenario, policy, measure=own_numbers)
 
     def accepts(self, stored: JudgedRun) -> bool:
-        """Return whether a stored result has the `own_numbers`."""
-        return isinstance(stored.numbers.get(FAULTS), int)
+        """Return whether a stored result has the `own_numbers`, and is certainly current.
+
+        No journal knows all the files that a JSON program reads.
+        """
+        return isinstance(stored.numbers.get(FAULTS), int) and not has_programs(self.scenario)
 
 
 def own_numbers(analysis: RunAnalysis) -> Numbers:

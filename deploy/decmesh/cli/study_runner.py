@@ -14,6 +14,7 @@ from decmesh.launch.workers import Result, Work
 from decmesh.progress import progress
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.pool import worker_pool
+from decmesh.sweep.program_files import REUSE_NOTE
 from decmesh.sweep.runner import Experiment, Sweep
 from protocol.process.exit_codes import ExitCode
 from protocol.process.shell import quote_path
@@ -217,7 +218,7 @@ def open_sweep(
         if len(journal):
             stored = f"{len(journal)} runs" if counts_runs else "results"
             log(f"{journal.folder} has {stored} already; matching runs are reused")
-        yield Sweep(experiment, journal, pool, _report_change)
+        yield Sweep(experiment, journal, pool, _report_change, lambda: log(REUSE_NOTE))
 
 
 def _report_change(name: str) -> None:

@@ -146,8 +146,13 @@ class Sweep(Generic[Case, Result]):
         journal: Journal,
         pool: WorkerPool[tuple[int, Case], FinishedCase[Result]],
         on_change: Callable[[str], object] = lambda _name: None,
+        on_program_reuse: Callable[[], object] = lambda: None,
     ) -> None:
-        """Prepare a sweep. `on_change` is called once per changed input of stored results."""
+        """Prepare a sweep.
+
+        `on_change` is called once per changed input of stored results, and `on_program_reuse`
+        before the first stored result of a JSON program is used.
+        """
         self.complete = False
         """Whether the last `run` finished without being interrupted."""
         self.deadline: float | None = None
@@ -162,6 +167,8 @@ class Sweep(Generic[Case, Result]):
         self._journal = journal
         self._pool = pool
         self._on_change = on_change
+        self._on_program_reuse = on_program_reuse
+        self._has_reused_program = False
         self._changed: set[str] = set()
         # The files are read again, because a script can outlast an edit.
         self._edit = edits_id(active_edits(changed_sources()))
@@ -249,13 +256,16 @@ class Sweep(Generic[Case, Result]):
         entry = dict(stored)
         inputs = entry.pop(INPUTS, None)
         try:
-            return (
-                self._experiment.decode(case, entry)
-                if self._inputs_unchanged(case, inputs)
-                else None
-            )
+            if not self._inputs_unchanged(case, inputs):
+                return None
+            result = self._experiment.decode(case, entry)
         except (KeyError, TypeError, ValueError):
             return None
+        is_program = isinstance(inputs, dict) and user_inputs.PROGRAM in inputs
+        if is_program and not self._has_reused_program:
+            self._has_reused_program = True
+            self._on_program_reuse()
+        return result
 
     def _inputs_unchanged(self, case: Case, inputs: object) -> bool:
         """Return whether the stored inputs of a case's custom code are known and unchanged."""

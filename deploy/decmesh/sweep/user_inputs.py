@@ -30,6 +30,8 @@ Inputs = dict[str, str]
 Paths are relative to the folder of the first custom module, so a project can be moved.
 """
 LIBRARY = "library:"
+PROGRAM = "program:"
+"""An entry that marks the inputs of a JSON program, which can be incomplete."""
 MISSING = "missing"
 SYSTEM_FOLDERS = ("/proc", "/sys", "/dev", "/etc", "/usr/share")
 PRELOADED = ("numpy", "scipy")
@@ -70,6 +72,8 @@ def observed(folder: Path) -> Iterator[Inputs]:
         os.path.relpath(path, folder): fingerprint for path, fingerprint in observer.files.items()
     }
     inputs |= {LIBRARY + name: _version(name) for name in sorted(observer.libraries)}
+    if observer.programs:
+        inputs[PROGRAM] = PROGRAM
 
 
 class _Observer:
@@ -152,6 +156,8 @@ _distributions = cache(metadata.packages_distributions)
 
 
 def _fingerprint(name: str, folder: Path) -> str:
+    if name == PROGRAM:
+        return PROGRAM
     if name.startswith(LIBRARY):
         return _version(name.removeprefix(LIBRARY))
     return _file_fingerprint(folder / name)
