@@ -72,9 +72,10 @@ def explain(
     else:
         outcome, failed = _recording(path, controllers)
         default = (path if path.is_dir() else path.parent) / FILE_NAME
-    verdict = {"status": outcome.status, "reason": outcome.message or None}
+    verdict: dict[str, object] = {"status": outcome.status, "reason": outcome.message or None}
+    verdict["controller_faults"] = outcome.controller_faults
     if not as_json:
-        out.print_line(one_line(f"{outcome.status.name}: {outcome.message or 'the robot stood'}"))
+        _print_verdict(outcome)
     if failed is None or not outcome.failures:
         if as_json:
             print_json(verdict | NO_FAILURE | {"file": None})
@@ -96,6 +97,13 @@ def explain(
         count = sum(map(bool, search.outcomes.values()))
         print(f"Smallest failing scenario, from {count} run{'s' * (count != 1)}: {target}")
     _log_usage(failed, target.parent)
+
+
+def _print_verdict(outcome: "Outcome") -> None:
+    out.print_line(one_line(f"{outcome.status.name}: {outcome.message or 'the robot stood'}"))
+    for fault in outcome.controller_faults:
+        if fault not in outcome.message:
+            out.print_line(one_line(f"Fix this crash of custom code first: {fault}"))
 
 
 def _save(failed: "FailedRun", smallest: "Selection", file: Path, *, replace: bool) -> None:

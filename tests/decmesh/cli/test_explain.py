@@ -75,6 +75,13 @@ def test_custom_code_needs_consent_and_its_late_fall_needs_no_event(tmp_path: Pa
     assert "The robot falls without any event" in done.stdout
 
 
+@pytest.mark.parametrize("tick", [0, 400], ids=["run", "follow-up"])
+def test_a_crash_of_custom_code_before_a_fall_is_named(tmp_path: Path, tick: int) -> None:
+    (tmp_path / "limp.py").write_text(LIMP.replace("0.0", f"0 / (seen.tick < {tick})"))
+    text = _explain(tmp_path, f'{SHORT}board.ankle.controller = "limp:Limp"')
+    assert "ZeroDivisionError" in text
+
+
 def test_the_saved_scenario_finds_the_firmware_of_a_recording(tmp_path: Path) -> None:
     decmesh("firmware", "code", "--template", "minimal", cwd=tmp_path)
     options = "--twin", "--set", "run.duration_s=0.1", "--require", "energy_j < 0", "--out", "run"

@@ -6,7 +6,7 @@ from typing import NamedTuple, Self
 from decmesh.evaluation.judged_run import JudgedRun, Numbers
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.judgement import Reason, Status, status_for
-from decmesh.metrics.judging.kinds import Category
+from decmesh.metrics.judging.kinds import Category, VerdictKind
 
 
 def state_hash(analysis: RunAnalysis) -> Numbers:
@@ -36,6 +36,8 @@ class Outcome(NamedTuple):
     """False if the run or its follow-up could not be simulated, so a failure may be missing."""
     later_s: float | None = None
     """The duration of the follow-up, if the main failure is in it."""
+    controller_faults: tuple[str, ...] = ()
+    """The crashes of custom code in the run and its follow-up, which can cause the main failure."""
 
     @classmethod
     def of(cls, run: JudgedRun, allow: Iterable[str], *, strict: bool) -> Self:
@@ -53,6 +55,8 @@ class Outcome(NamedTuple):
             else:
                 failures.append(Failure(reason.kind))
         is_later = bool(reasons) and reasons[0].category is Category.LATER_FAILURE
+        problems = (*run.reasons, *map(Reason.of, follow_up.problems if follow_up else ()))
+        faults = (each.message for each in problems if each.kind == VerdictKind.CONTROLLER_FAULT)
         return cls(
             status_for(reasons),
             tuple(failures),
@@ -60,4 +64,5 @@ class Outcome(NamedTuple):
             run.numbers["state_sha256"],
             decided=follow_up is None or follow_up.obstacle is None,
             later_s=follow_up.simulated_s if follow_up and is_later else None,
+            controller_faults=tuple(dict.fromkeys(faults)),
         )
