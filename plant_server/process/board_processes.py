@@ -26,7 +26,7 @@ from plant_server.session.watch import ENROLMENT_REQUESTS, PlantWatch
 from plant_server.spool.facts import SUBSTITUTED, substitution_text
 from plant_server.spool.recorder import Recorder
 from protocol.process.credentials import likely_cause
-from protocol.process.start_hints import deployed_board_command
+from protocol.process.start_hints import JSON_PROGRAM_HINT, deployed_board_command
 from protocol.process.stop_signals import signals_deferred
 from protocol.robot.events import Admission, Departure, Plugging, Scheduled
 from protocol.robot.failsafe import fallback_note
@@ -83,6 +83,8 @@ class BoardProcesses:
         self.control = Control(driver, self.watch)
         self.answered_ns = [0] * len(self.joints)
         """The time at which each board's torque frame was accepted in this tick; 0 if none was."""
+        self.external_programs: Collection[str] = ()
+        """The joints that have a `command`."""
         self.expected_programs: Collection[str] = ()
         """The joints whose external programs the user must start."""
         self._substituted: list[str] = []
@@ -129,8 +131,11 @@ class BoardProcesses:
                 absent = ", ".join(joint for joint in self.enrolment.absent if joint in needed)
                 line = f"waiting for {absent or f'the links of {self.joints[board]}'}"
                 cause = likely_cause(self.network.security)
-                if absent and cause is not None and waited_s > HINT_AFTER_S:
-                    line += f"; if a board is running but does not enrol, {cause}"
+                if absent and waited_s > HINT_AFTER_S:
+                    if any(joint in self.external_programs for joint in self.enrolment.absent):
+                        line += f"; {JSON_PROGRAM_HINT}"
+                    if cause is not None:
+                        line += f"; if a board is running but does not enrol, {cause}"
                 self.console.log(line)
 
     def admit(self, board: int) -> None:

@@ -207,6 +207,7 @@ def assemble(
     driver = Lockstep(plant) if config.cadence is None else RealtimeDriver(plant)
     boards = StoppableBoards(network, enrolment, driver, *parts)
     boards.input_ended = options.input_ended
+    boards.external_programs = scenario.rig.commands
     if not console.launches:  # A launcher starts the stated program, whatever that is.
         boards.expected_programs = scenario.rig.commands
     if isinstance(driver, Lockstep):

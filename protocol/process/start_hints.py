@@ -1,9 +1,13 @@
-"""The command that starts a deployed board, for the plant's hints to its user."""
+"""Hints on how to start a board."""
 
 import os
 
 BOARD_COMMAND = "DECMESH_BOARD_COMMAND"
 """Environment variable of a deployed plant; `{joint}` in its value stands for the joint."""
+JSON_PROGRAM_HINT = (
+    "a board's command must speak the wire protocol, and a JSON program needs"
+    ' controller = "program:Program" with params.command instead'
+)
 
 
 def deployed_board_command(joint: str) -> str | None:

@@ -30,6 +30,7 @@ from decmesh.scenario.lengthening import lengthened
 from plant_server.session.record import COMPLETE, NATURAL_ENDINGS
 from plant_server.session.remaining_commands import REMAINING
 from protocol.process.exit_codes import ExitCode
+from protocol.process.start_hints import JSON_PROGRAM_HINT
 from protocol.robot.scenario import ConflictError, Scenario, ScenarioError
 
 TIMEOUT_S = 60.0
@@ -83,7 +84,7 @@ def _record(scenario: Scenario, folder: Path, deadline: float | None, bar: TickB
             programs = ", ".join(scenario.rig.commands)
             raise _BoardError(
                 f"the run did not begin within {START_TIMEOUT_S:g} s; check that the program"
-                f" of {programs} enrols, with decmesh conform"
+                f" of {programs} enrols, with decmesh conform; {JSON_PROGRAM_HINT}"
             )
 
     watch = LaunchWatch(bar, err.print_line, on_poll=check_progress, on_rejection=rejections.append)

@@ -117,6 +117,9 @@ def test_a_module_of_the_user_keeps_its_name_and_parameters(tmp_path: Path, plac
         ("{command='{python} missing.py'}", "missing.py not found"),
         ("{command='cat', folder='nowhere'}", "nowhere is not a folder"),
         ("{command='cat', folder=1}", "invalid folder"),
+        ("{command='cat 2> log'}", "> needs a shell; write sh -c 'cat 2> log'"),
+        ("""{command="cat 'a'&&cat"}""", "&& needs a shell"),
+        ("{command='cat $(ls)'}", "needs a shell"),
     ],
 )
 def test_a_command_that_cannot_start_is_one_line(tmp_path: Path, params, text):
@@ -124,6 +127,23 @@ def test_a_command_that_cannot_start_is_one_line(tmp_path: Path, params, text):
     with pytest.raises(ScenarioError, match=text) as error:
         load(str(file))
     assert len(str(error.value).splitlines()) == 1
+
+
+@pytest.mark.parametrize("command", ["sh -c 'cat 2> log'", r'cat "a\"|b"', r"cat a\;b"])
+def test_a_quoted_operator_is_an_argument(tmp_path: Path, command):
+    assert folder_of(project(tmp_path), f"board.knee.params.command='''{command} '''") == tmp_path
+
+
+@pytest.mark.parametrize(
+    ("line", "text"),
+    [
+        ('command = "node agent.js"', 'JSON program needs controller = "program:Program"'),
+        ('params.command = "node agent.js"', "set board.knee.controller"),
+    ],
+)
+def test_a_misplaced_command_names_the_right_key(tmp_path: Path, line, text):
+    with pytest.raises(ScenarioError, match=text):
+        load(str(project(tmp_path, f"[board.knee]\n{line}")))
 
 
 def test_an_agent_with_the_name_of_the_adapter_is_not_imported(tmp_path: Path):

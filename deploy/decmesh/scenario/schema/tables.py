@@ -45,6 +45,7 @@ from decmesh.scenario.user_code.controllers import (
 )
 from decmesh.scenario.user_code.programs import validate_command
 from protocol.arithmetic.functions import ArithmeticName
+from protocol.process.start_hints import JSON_PROGRAM_HINT
 from protocol.robot.hardware import BOARDS_MAX, DEFAULT_TORQUE_LIMIT_NM, ServoGains
 from protocol.robot.scenario import FRICTION_MAX, FRICTION_MIN, SUBSTEPS_MAX, EngineName
 
@@ -94,9 +95,17 @@ Rounds = Annotated[
 """`with_automatic_rounds` replaces "auto" before the validation."""
 
 
+def _list_of_words(value: object) -> object:
+    if isinstance(value, str):
+        example = '["./board", "{board}"]'
+        raise ValueError(f"{value!r:.80} is not a list such as {example}; {JSON_PROGRAM_HINT}")  # noqa: TRY004 - pydantic reports only ValueError
+    return value
+
+
 Command = Annotated[
     list[Annotated[str, Field(max_length=4096)]],
     Field(min_length=1, max_length=256),
+    BeforeValidator(_list_of_words),
     AfterValidator(validate_command),
 ]
 """A program and its arguments."""

@@ -256,9 +256,10 @@ def _unused_params(tree: dict[str, Any]) -> Iterator[str]:
         custom = custom or board.get("source") or _table(board, "mcu").get("elf")
         any_custom = any_custom or bool(custom)
         if board.get("params") and not custom:
+            key = f"board.{board.get('joint', i)}"
             yield (
                 f"board.{i}.params: only a custom controller or a step board takes parameters; set"
-                f" board.{i}.controller, or use board.{i}.servo for the built-in one"
+                f" {key}.controller, or use {key}.servo for the built-in one"
             )
     if tree.get("params") and not any_custom:
         yield "params: no board has a custom controller; for the election, use election.params"

@@ -5,6 +5,7 @@ Nothing here starts the program.
 
 import os
 import re
+import shlex
 import shutil
 from collections.abc import Mapping, Sequence
 from hashlib import sha256
@@ -19,6 +20,8 @@ SCRIPT_SUFFIXES = frozenset({
     ".cjs", ".exs", ".go", ".java", ".jl", ".js", ".lua", ".m", ".mjs", ".php", ".pl", ".py", ".R",
     ".rb", ".sh", ".ts",
 })  # fmt: skip
+_QUOTED = re.compile(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*\"""", re.DOTALL)
+_SHELL_OPERATOR = re.compile(r"[|&;<>`]+|\$\(")
 _BUILT_IN = Path(__file__).parents[2] / "scenarios"
 
 
@@ -60,6 +63,9 @@ def params_problem(params: Mapping[str, Any]) -> str | None:
         split_command(command)
     except ValueError as error:
         return f"invalid command {command!r:.80}: {str(error).lower()}; quote it as in a shell"
+    if operator := _SHELL_OPERATOR.search(_QUOTED.sub(" ", command)):
+        fix = f"write sh -c {shlex.quote(command)}"
+        return one_line(f"invalid command {command!r:.80}: {operator[0]} needs a shell; {fix}")
     return f"invalid command {command!r:.80}; remove the NUL character" if "\0" in command else None
 
 
