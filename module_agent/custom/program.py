@@ -59,6 +59,7 @@ class Program:
         self._name = f"the program {shown(command.encode())}"
         self._awaited = f"{self._name}, which has not replied yet; if this lasts, {FLUSH}"
         self._key, self._boards = (folder, command), config.boards
+        self._config = config
         if not folder.is_absolute():
             raise ProgramError(f"{self._name} is only recorded here; run its scenario file")
         sys.audit(PROGRAM_EVENT, folder, argv)
@@ -72,7 +73,9 @@ class Program:
 
     def torque_nm(self, seen: ServoInput) -> float:
         """Return the program's torque."""
-        return self._request(messages.tick_message(seen), messages.TickReply).torque_nm
+        assert isinstance(self._config, BoardConfig), "a graph without a body has no servos"
+        message = messages.tick_message(self._config, seen)
+        return self._request(message, messages.TickReply).torque_nm
 
     def vote(self, now: Round) -> Vote:
         """Return the program's vote."""

@@ -13,6 +13,7 @@ from msgspec import Meta, Struct
 
 from module_agent.custom.validation import PAYLOAD_MAX
 from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.control.servo import effective_gains
 from module_agent.firmware.controller import Candidate, Round, ServoInput, Vote
 from module_agent.firmware.election.protocols import NodeConfig
 from module_agent.firmware.sensing.body_view import AngleAndRate
@@ -83,9 +84,10 @@ def start_message(
     }
 
 
-def tick_message(seen: ServoInput) -> Message:
+def tick_message(config: BoardConfig, seen: ServoInput) -> Message:
     """Return the request for a torque."""
     load, readings = seen.body.supported, seen.observation.readings
+    gains = effective_gains(config, load)
     return {
         "type": "tick",
         "tick": seen.tick,
@@ -103,6 +105,12 @@ def tick_message(seen: ServoInput) -> Message:
             "y_m": load.y_m,
             "x_m_s": load.x_m_s,
             "y_m_s": load.y_m_s,
+        },
+        "gains": {
+            "kp_nm_rad": gains.kp_nm_rad,
+            "kd_nm_s_rad": gains.kd_nm_s_rad,
+            "ki_nm_rad_s": gains.ki_nm_rad_s,
+            "gravity_nm_rad": gains.gravity_nm_rad,
         },
         "readings": {
             "joint_rad": readings.joint_rad,

@@ -11,7 +11,7 @@ from struct import Struct
 
 from module_agent.firmware.board_log import BoardLog
 from module_agent.firmware.config import BoardConfig
-from module_agent.firmware.control.servo import load_stiffness_nm_rad
+from module_agent.firmware.control.servo import effective_gains, load_stiffness_nm_rad
 from module_agent.firmware.controller import FaultError, ServoInput
 from module_agent.step.engine import StepInputs
 from module_agent.step.engines import build_engine
@@ -61,9 +61,7 @@ class CompiledServo:
         assert self._engine.log is not None
         self.log = ServoLog(config, self._engine.log)
         self.load_report = self._engine.load_report
-        self._gains, self._arithmetic = config.gains, config.math
-        given_nm_rad = config.gains.load_stiffness_nm_rad
-        self._configured_nm_rad = config.gains.kp_nm_rad if given_nm_rad is None else given_nm_rad
+        self._board = config
 
     def torque_nm(self, seen: ServoInput) -> float:
         """Call the function. Raises `FaultError`."""
@@ -86,11 +84,7 @@ class CompiledServo:
 
     def _packed(self, seen: ServoInput) -> bytes:
         """Return the input with the gains that the built-in servo would use in this tick."""
-        gains, body = self._gains, seen.body
-        carried = body.supported
-        load_nm_rad = load_stiffness_nm_rad(carried, self._arithmetic)
-        scale = gains.g_servo * load_nm_rad if gains.heard == "gains" else gains.g_servo
-        compensated_nm_rad = self._configured_nm_rad if gains.heard == "nothing" else load_nm_rad
+        body, carried = seen.body, seen.body.supported
         values = (
             seen.reference_rad,
             seen.error_rad,
@@ -101,11 +95,8 @@ class CompiledServo:
             carried.sway_rad(),
             carried.sway_rad_s(),
             carried.mass_kg,
-            load_nm_rad,
-            scale * gains.kp_nm_rad,
-            scale * gains.kd_nm_s_rad,
-            scale * gains.ki_nm_rad_s,
-            gains.gravity_weight * compensated_nm_rad,
+            load_stiffness_nm_rad(carried, self._board.math),
+            *effective_gains(self._board, carried),
         )
         try:
             return SERVO_INPUT.pack(seen.tick, seen.enabled, seen.state, *values)

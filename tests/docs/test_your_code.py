@@ -9,6 +9,7 @@ import pytest
 
 import decmesh
 from decmesh.scenario.load import load
+from tests.commands import decmesh as command
 from tests.decmesh.emulation import needs_emulator
 from tests.docs.documents import (
     CHAPTERS,
@@ -27,6 +28,29 @@ pytestmark = pytest.mark.slow
 
 GUIDE = CHAPTERS / "your-code.md"
 needs_node = pytest.mark.skipif(shutil.which("node") is None, reason="needs Node.js")
+BOARD_GAINS = """
+from module_agent.firmware.control.servo import feedback_scale
+
+class Servo:
+    def __init__(self, config): self.config = config
+    def torque_nm(self, seen):
+        load, gains = seen.body.supported, self.config.gains
+        scale = feedback_scale(self.config, load)
+        kp, kd = scale * gains.kp_nm_rad, scale * gains.kd_nm_s_rad
+        return -(load.mass_kg * 9.81 * load.x_m + kp * seen.error_rad + kd * seen.rate_rad_s)
+"""
+ON_BOARD_GAINS = {"controller.knee": "board_gains:Servo"}
+IMPORTED = """
+extends = "small.toml"
+run.duration_s = 1.0
+unattended.how = "braked"
+link = [{ loss = 0.1 }]
+event = [{ at_s = 0.4, do = "unplug", joint = "knee", duration_s = 0.2 }]
+
+[board.knee]
+controller = "program:Program"
+params = { command = "node agent.js" }
+"""
 
 
 def guide_steps(start_text: str, *, until: str) -> list[Block]:
@@ -78,12 +102,28 @@ def test_the_agent_in_javascript_moves_the_robot_as_the_same_law_in_python(tmp_p
         "event": [{"at_s": 0.3, "do": "unplug", "joint": "knee", "duration_s": 0.05}],
     }
     in_node = decmesh.Scenario(tmp_path / "node.toml", faults)
-    gains = {name: in_node[f"board.knee.params.{name}"] for name in ("kp", "kd")}
+    gains = {"kp": 300.0, "kd": 30.0}
+    params = {"board.knee.params.kp_nm_rad": 300.0, "board.knee.params.kd_nm_s_rad": 30.0}
     (tmp_path / "python.toml").write_text('extends = "paper"\ncontroller.knee = "my_servo:Servo"')
     in_python = decmesh.run(tmp_path / "python.toml", set=faults | {"board.knee.params": gains})
     motion = in_python.ticks.state_sha256
-    assert decmesh.run(in_node).ticks.state_sha256 == motion
+    assert decmesh.run(in_node, set=params).ticks.state_sha256 == motion
     assert decmesh.run("paper", set=faults).ticks.state_sha256 != motion
+    (tmp_path / "board_gains.py").write_text(BOARD_GAINS)
+    in_python = decmesh.run(tmp_path / "python.toml", set=faults | ON_BOARD_GAINS)
+    assert decmesh.run(in_node).ticks.state_sha256 == in_python.ticks.state_sha256 != motion
+
+
+@needs_node
+@pytest.mark.processes
+def test_the_agent_in_javascript_holds_an_imported_robot_under_faults(tmp_path: Path) -> None:
+    shutil.copy(ROOT / "deploy/examples/agent.js", tmp_path)
+    command("import", ROOT / "deploy/examples/small.urdf", "--out", "small.toml", cwd=tmp_path)
+    (tmp_path / "a.toml").write_text(IMPORTED)
+    tested = command("test", "a.toml", cwd=tmp_path)
+    assert tested.returncode == 0, tested.stdout + tested.stderr
+    assert command("run", "a.toml", "--out", "run", cwd=tmp_path).returncode == 0
+    assert " lost" in command("log", "run", "--frames", cwd=tmp_path).stdout
 
 
 @pytest.mark.processes

@@ -10,6 +10,8 @@ stiffness is either configured or computed from the data of the boards above. In
 can scale with it too (the paper's plug and play). The error eps is that of equation 9 (`error`).
 """
 
+from typing import NamedTuple
+
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.control.integral_leak import leak_rad
 from module_agent.firmware.controller import ServoInput
@@ -29,6 +31,33 @@ def feedback_scale(config: BoardConfig, carried: CarriedMass) -> float:
     if gains.heard != "gains":
         return gains.g_servo
     return gains.g_servo * load_stiffness_nm_rad(carried, config.math)
+
+
+class EffectiveGains(NamedTuple):
+    """The gains of `Servo` in one tick, including G_servo, as custom control laws receive them."""
+
+    kp_nm_rad: float
+    kd_nm_s_rad: float
+    ki_nm_rad_s: float
+    gravity_nm_rad: float
+    """G_g, per radian of sway."""
+
+
+def effective_gains(config: BoardConfig, carried: CarriedMass) -> EffectiveGains:
+    """Return the gains that the built-in servo would use with this load."""
+    gains, scale = config.gains, feedback_scale(config, carried)
+    if gains.heard != "nothing":
+        load_nm_rad = load_stiffness_nm_rad(carried, config.math)
+    elif gains.load_stiffness_nm_rad is None:
+        load_nm_rad = gains.kp_nm_rad
+    else:
+        load_nm_rad = gains.load_stiffness_nm_rad
+    return EffectiveGains(
+        scale * gains.kp_nm_rad,
+        scale * gains.kd_nm_s_rad,
+        scale * gains.ki_nm_rad_s,
+        gains.gravity_weight * load_nm_rad,
+    )
 
 
 class Servo:

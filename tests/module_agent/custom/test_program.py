@@ -60,6 +60,8 @@ TICK = (
     '"error_rad":5e-324,"rate_rad_s":-0.0,"controlled":{"rad":1.0,"rad_s":2.0},'
     '"joint":{"rad":3.0,"rad_s":4.0},"segment":{"rad":5.0,"rad_s":6.0},'
     '"supported":{"mass_kg":7.0,"x_m":8.0,"y_m":9.0,"x_m_s":10.0,"y_m_s":11.0},'
+    '"gains":{"kp_nm_rad":220.72,"kd_nm_s_rad":16.55,"ki_nm_rad_s":44.144000000000005,'
+    '"gravity_nm_rad":176.57600000000002},'
     '"readings":{"joint_rad":null,"joint_rad_s":null,"joint_torque_nm":12.0,"imu_rad":13.0,'
     '"imu_rad_s":14.0,"imu_across_m_s2":17.0,"imu_along_m_s2":18.0,"imu_roll_rad":19.0,'
     '"imu_roll_rad_s":20.0,"foot_force_n":15.0,"foot_cop_m":16.0}}'
