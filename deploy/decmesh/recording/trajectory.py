@@ -9,6 +9,7 @@ from itertools import chain
 from typing import Any, Self
 
 import numpy as np
+from msgspec import structs
 from numpy.typing import NDArray
 
 from decmesh.launch.native.loop import NativeLoop
@@ -432,6 +433,7 @@ class Simulation:
         self._loop = NativeLoop(self._twin)
         self._records: list[TickRecord] = []
         self._reports: list[tuple[int, Report]] = []
+        self._builder: TrajectoryBuilder | None = None
         self._chips = TwinReports(scenario, self._twin.boards) if scenario.emulated else None
         self._columns = block_columns(scenario, self.plant, self._twin.boards)
         if self._columns is not None:
@@ -477,17 +479,36 @@ class Simulation:
         self.run_until(0)
         released_s = time.perf_counter()
         if self._columns is None:
-            return _built(self.scenario, self._remaining_parts(released_s))
+            return _built(self.scenario, self._parts(self.scenario.run.ticks, released_s))
         self.run_until(self.scenario.run.ticks)
         return self.trajectory(self.plant.outcome(time.perf_counter() - released_s))
 
-    def _remaining_parts(self, released_s: float) -> Iterator[Spool]:
+    def until(self, stop_tick: int) -> Trajectory:
+        """Like `finish`, for a scenario that ends at `stop_tick`. A later call continues the run.
+
+        The result is valid until then. Do not mix this with the other ways to advance.
+        """
+        self.run_until(0)
+        released_s = time.perf_counter()
+        if self._columns is None:
+            builder = self._builder = self._builder or TrajectoryBuilder(self.scenario)
+            for chunk in chunked(self._parts(stop_tick, released_s)):
+                builder.add(chunk)
+            run = (builder if self.plant.over else deepcopy(builder)).finish()
+        else:
+            self.run_until(stop_tick)
+            run = self.trajectory(self.plant.outcome(time.perf_counter() - released_s))
+        settings = structs.replace(self.scenario.run, ticks=stop_tick)
+        return replace(run, scenario=structs.replace(self.scenario, run=settings))
+
+    def _parts(self, stop_tick: int, released_s: float) -> Iterator[Spool]:
         plant, end = self.plant, None
         while end is None:
-            self.run_until(plant.tick + PART_TICKS)
-            end = plant.outcome(time.perf_counter() - released_s) if plant.over else None
+            self.run_until(min(plant.tick + PART_TICKS, stop_tick))
+            has_ended = plant.over or plant.tick >= stop_tick
+            end = plant.outcome(time.perf_counter() - released_s) if has_ended else None
             records, reports, self._records, self._reports = self._records, self._reports, [], []
-            yield Spool(self.scenario, {}, records, [None] * len(records), reports, end, plant.over)
+            yield Spool(self.scenario, {}, records, [None] * len(records), reports, end, has_ended)
 
 
 def simulated(scenario: Scenario, custom: CustomParts = SANDBOXED) -> Trajectory:

@@ -40,6 +40,12 @@ class ColumnBuffer:
         self._file = SpooledTemporaryFile(RESIDENT_BYTES_MAX, dir=scratch_folder())  # noqa: SIM115
         self._close = finalize(self, _discard, self._file)
 
+    def __deepcopy__(self, _memo: object) -> "ColumnBuffer":
+        copy = ColumnBuffer(self._dtype, *self._row_shape, fill=self._fill)
+        for block in blocks(self.rows):
+            copy.append(self._read(block.start, block.stop))
+        return copy
+
     def append(self, values: ArrayLike) -> None:
         """Add rows at the end."""
         self._write(self.rows, np.asarray(values, self._dtype))
