@@ -30,12 +30,12 @@ class LinkTraces:
         } - {
             tick
             for tick, action in schedule.events
-            if _has_trace_keys(action) and not isinstance(action, TraceStep)
+            if has_trace_keys(action) and not isinstance(action, TraceStep)
         }
 
     def is_step(self, tick: int, event: Event) -> bool:
         """Return whether a scheduled or recorded event comes from a trace."""
-        return tick in self._ticks and _has_trace_keys(event)
+        return tick in self._ticks and has_trace_keys(event)
 
     def is_measured(self, link: LinkParameters) -> bool:
         """Return whether a link has the delay and loss of a sample, and no other fault."""
@@ -49,5 +49,6 @@ def written_events(scenario: Scenario) -> list[ScenarioEvent]:
     return [event for event in scenario.events if not traces.is_step(event.tick, event.command)]
 
 
-def _has_trace_keys(event: Event) -> bool:
+def has_trace_keys(event: Event) -> bool:
+    """Return whether an event changes exactly the parameters that the step of a trace sets."""
     return isinstance(event, LinkChange) and event.changes.keys() == PARAMETERS

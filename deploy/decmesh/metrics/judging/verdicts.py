@@ -64,7 +64,8 @@ def _substitution(metrics: RunMetrics) -> Iterator[RunVerdict]:
         yield RunVerdict(VerdictKind.SUBSTITUTED_BOARD.value, message)
 
 
-def _ending(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def fall_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    """Yield the warning about a fall, a collapse or a divergence."""
     run = metrics.trajectory
     when = _at(run, run.end_tick)
     if run.ending == FELL:
@@ -246,12 +247,13 @@ def _shared_identifiers(metrics: RunMetrics) -> Iterator[RunVerdict]:
         yield RunVerdict(VerdictKind.SHARED_IDENTIFIER.value, message)
 
 
-def _sway(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def sway_verdicts(metrics: RunMetrics, only_from_rad: float | None = None) -> Iterator[RunVerdict]:
+    """Yield the warning about a growing sway. `only_from_rad` asks for a large growth."""
     run = metrics.trajectory
     if run.ending in (FELL, DIVERGED):
         return
-    sideways = growing_sideways_sway(run, metrics.samples)
-    if growth := sideways or growing_sway(run, metrics.variables):
+    sideways = growing_sideways_sway(run, metrics.samples, only_from_rad)
+    if growth := sideways or growing_sway(run, metrics.variables, only_from_rad):
         subject = "the sideways sway grew" if sideways else "the sway grew"
         subject = "a sensor's drift increased the lean" if growth.follows_drift else subject
         message = (
@@ -412,7 +414,7 @@ def _ticks(number: int) -> str:
 
 CHECKS: tuple[Callable[[RunMetrics], Iterable[RunVerdict]], ...] = (
     _substitution,
-    _ending,
+    fall_verdicts,
     _deaths,
     _silent_links,
     _faults,
@@ -422,7 +424,7 @@ CHECKS: tuple[Callable[[RunMetrics], Iterable[RunVerdict]], ...] = (
     _bus,
     _shared_identifiers,
     posture_verdicts,
-    _sway,
+    sway_verdicts,
     _chatter,
     _sole,
     _slip,

@@ -1,52 +1,36 @@
 """Growing sway: a control error that increases although the inputs do not change.
 
-The run is cut at each command and at each board that joins, leaves or fails, because the error may
-rise after any of them. Each remaining stretch is divided into windows of one second, or of one
-period while a periodic stimulus acts. Sway grows if the peak error per window
+Each steady stretch of a run is divided into windows, and the peak error per window is judged.
 
-- reaches `LARGE_RAD` and `LARGE_RATIO` times the peak of two earlier consecutive windows,
-- rises by `STEADY_RATIO` over each of `STEADY_PARTS` equal parts, and ends above `STEADY_RAD`, or
-- rises by `FINAL_RATIO` in each of the last `FINAL_WINDOWS`, accelerates, and ends above
-  `STEADY_RAD`. This finds a slow instability that a transient hides from the second rule.
+- A *large* growth reaches `LARGE_RAD` and `LARGE_RATIO` times the peak of two earlier windows.
+- A *small* growth doubles steadily, and ends above `SMALL_RAD`. It is sought in the whole stretch,
+  and in its last windows, where a transient no longer hides it. It serves the runs that are too
+  short to show whether the motion is `settling`.
 
 A drifting sensor makes a stable robot lean at a constant rate. Such a straight line counts only
-from `LARGE_RAD` on. Stretches with a changing non-periodic stimulus are not examined.
+as a large growth.
 """
 
-from collections.abc import Iterator, Sequence
-from itertools import pairwise
-from math import degrees, inf, radians
+from collections.abc import Sequence
+from math import degrees, radians
 from typing import NamedTuple
 
 import numpy as np
 
 from decmesh.metrics.injected.faults import sensor_faults
 from decmesh.metrics.posture.indices import SAMPLES_PER_S, Variable
+from decmesh.metrics.posture.steady_stretches import steady_stretches
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats, blocks
-from protocol.robot.events import (
-    Admission,
-    BoardFault,
-    Command,
-    Departure,
-    MidwayDeparture,
-    MotorFault,
-    Push,
-    ReferenceChange,
-    SensorFault,
-    SupportCommand,
-    Wrench,
-)
-from protocol.robot.stimuli import Prts, Sines, Stimulus
+from protocol.robot.events import ReferenceChange
 
-WINDOW_S = 1.0
 LARGE_RAD, LARGE_RATIO = radians(2.0), 4.0
-STEADY_RAD, STEADY_RATIO, STEADY_PARTS = radians(0.1), 1.2, 5
-FINAL_RATIO, FINAL_WINDOWS = 1.1, 8
-"""Random peaks hardly ever rise this many times in a row."""
+SMALL_RAD, SMALL_RATIO, LATE_RATIO = radians(0.1), 2.0, 1.2
+PARTS, PART_STEP = 5, 1.2
+FINAL_WINDOWS, FINAL_STEP = 9, 1.1
+"""Random peaks hardly ever rise by these factors so many times in a row."""
 STRAIGHT_SHARE = 0.02
 """A line is straight if no sample is further from it than this share of its rise."""
-Change = Command | Admission | Departure | MidwayDeparture | BoardFault
 
 
 class SwayGrowth(NamedTuple):
@@ -60,16 +44,10 @@ class SwayGrowth(NamedTuple):
     """Whether the error only rose in a straight line, while a sensor drifted."""
 
 
-class SteadyStretch(NamedTuple):
-    """A part of a run whose inputs are constant or periodic."""
-
-    from_s: float
-    until_s: float
-    window_s: float
-
-
-def growing_sway(run: Trajectory, variables: Sequence[Variable]) -> SwayGrowth | None:
-    """Return the first growth in a run, or None."""
+def growing_sway(
+    run: Trajectory, variables: Sequence[Variable], only_from_rad: float | None = None
+) -> SwayGrowth | None:
+    """Return the first growth in a run, or None. `only_from_rad` asks for a large one."""
     values_rad = [variable.values_rad for variable in reversed(variables)]
     start_s = run.start_tick * run.tick_s
     for from_s, until_s, window_s in steady_stretches(run):
@@ -79,8 +57,9 @@ def growing_sway(run: Trajectory, variables: Sequence[Variable]) -> SwayGrowth |
             continue
         columns = [column[first:end] for column in values_rad]
         peaks_rad = _peaks_rad(columns, _references_rad(run, from_s), size)
-        whole_rad = peaks_rad[: (end - first) // size]  # A partial window rises too little.
-        windows = large_growth(peaks_rad) or _steady_growth(peaks_rad) or _final_growth(whole_rad)
+        windows = large_growth(peaks_rad, only_from_rad or LARGE_RAD)
+        if windows is None and only_from_rad is None:
+            windows = _small_growth(peaks_rad, (end - first) // size)
         if windows:
             low, high = windows
             follows = _drifts(run, from_s) and _is_straight(columns)
@@ -114,43 +93,7 @@ def _is_straight(columns: Sequence[Floats]) -> bool:
         slope_rad, start_rad = np.polyfit(places, values_rad, 1)
         rise_rad = max(rise_rad, abs(slope_rad))
         residual_rad = max(residual_rad, np.abs(values_rad - start_rad - slope_rad * places).max())
-    return bool(residual_rad <= min(STRAIGHT_SHARE * rise_rad, STEADY_RAD))
-
-
-def steady_stretches(run: Trajectory) -> Iterator[SteadyStretch]:
-    """Yield the parts of a run in which a growth has no outside cause."""
-    start_s, end_s = run.start_tick * run.tick_s, run.end_tick * run.tick_s
-    cuts_s: set[float] = set()
-    stimuli: list[SteadyStretch] = []
-    for tick, event in run.events:
-        time_s = max(tick, 0) * run.tick_s
-        if isinstance(event, Change):
-            cuts_s.add(time_s)
-        if isinstance(event, Push | SensorFault | MotorFault):
-            cuts_s.add(time_s + event.ticks * run.tick_s)
-        if isinstance(event, Wrench | SupportCommand):
-            until_s = time_s + event.stimulus.duration_s
-            stimuli.append(SteadyStretch(time_s, until_s, _period_s(event.stimulus)))
-            cuts_s.add(until_s)
-    inner_s = sorted(cut_s for cut_s in cuts_s if start_s < cut_s < end_s)
-    for from_s, until_s in pairwise([start_s, *inner_s, end_s]):
-        periods_s = [
-            stimulus.window_s
-            for stimulus in stimuli
-            if stimulus.from_s <= from_s < stimulus.until_s
-        ]
-        if (window_s := max([WINDOW_S, *periods_s])) < inf:
-            yield SteadyStretch(from_s, until_s, window_s)
-
-
-def _period_s(stimulus: Stimulus) -> float:
-    """Return the period within which a stimulus reaches its full amplitude; inf if aperiodic."""
-    if isinstance(stimulus, Prts):
-        return stimulus.period_s
-    if isinstance(stimulus, Sines):
-        beats_hz = [high - low for low, high in pairwise(sorted({0.0, *stimulus.frequencies_hz}))]
-        return max(1.0 / min(beats_hz), stimulus.fade_s)
-    return inf
+    return bool(residual_rad <= min(STRAIGHT_SHARE * rise_rad, SMALL_RAD))
 
 
 def _references_rad(run: Trajectory, time_s: float) -> list[float]:
@@ -172,32 +115,33 @@ def _peaks_rad(columns: Sequence[Floats], references_rad: Sequence[float], size:
     )
 
 
-def large_growth(peaks_rad: Floats) -> tuple[int, int] | None:
+def large_growth(peaks_rad: Floats, large_rad: float) -> tuple[int, int] | None:
     """Return the windows before and after the growth."""
     calm_rad = np.maximum(peaks_rad[:-2], peaks_rad[1:-1])
-    limits_rad = np.maximum(LARGE_RATIO * np.minimum.accumulate(calm_rad), LARGE_RAD)
+    limits_rad = np.maximum(LARGE_RATIO * np.minimum.accumulate(calm_rad), large_rad)
     grown = 2 + np.flatnonzero(peaks_rad[2:] >= limits_rad)
     if not len(grown):
         return None
     return int(calm_rad[: grown[0] - 1].argmin()), int(grown[peaks_rad[grown].argmax()])
 
 
-def _steady_growth(peaks_rad: Floats) -> tuple[int, int] | None:
-    if len(peaks_rad) < STEADY_PARTS:
-        return None
-    parts = np.array_split(np.arange(len(peaks_rad)), STEADY_PARTS)
-    highest = [int(part[peaks_rad[part].argmax()]) for part in parts]
-    rises = all(peaks_rad[b] > STEADY_RATIO * peaks_rad[a] for a, b in pairwise(highest))
-    return (highest[0], highest[-1]) if rises and peaks_rad[highest[-1]] >= STEADY_RAD else None
+def doubles_steadily(sways_rad: Floats, step: float, floor_rad: float = SMALL_RAD) -> bool:
+    """Return whether a sway doubles, by a factor above `step` each time and not only at first."""
+    first, middle, last = sways_rad[[0, len(sways_rad) // 2, -1]]
+    rises = (sways_rad[1:] > step * sways_rad[:-1]).all()
+    return bool(rises and last >= max(SMALL_RATIO * first, LATE_RATIO * middle, floor_rad))
 
 
-def _final_growth(peaks_rad: Floats) -> tuple[int, int] | None:
-    first, last = len(peaks_rad) - 1 - FINAL_WINDOWS, len(peaks_rad) - 1
-    if first < 0 or peaks_rad[last] < STEADY_RAD:
+def _small_growth(peaks_rad: Floats, whole: int) -> tuple[int, int] | None:
+    """Return the windows before and after the growth. Only the first `whole` are complete."""
+    if len(peaks_rad) >= PARTS:
+        parts = np.array_split(np.arange(len(peaks_rad)), PARTS)
+        highest = [int(part[peaks_rad[part].argmax()]) for part in parts]
+        if doubles_steadily(peaks_rad[highest], PART_STEP):
+            return highest[0], highest[-1]
+    first = whole - FINAL_WINDOWS  # A partial window rises too little.
+    if first < 0 or not doubles_steadily(final_rad := peaks_rad[first:whole], FINAL_STEP):
         return None
-    final_rad = peaks_rad[first:]
-    rises = (final_rad[1:] > FINAL_RATIO * final_rad[:-1]).all()
-    # A straight line from near zero, or the approach to an offset, also rises by these ratios.
+    # After a transient, an error that crosses zero or approaches an offset doubles too.
     early_rad, late_rad = np.diff(final_rad[:: FINAL_WINDOWS // 2])
-    accelerates = late_rad > FINAL_RATIO ** (FINAL_WINDOWS // 2) * early_rad
-    return (first, last) if rises and accelerates else None
+    return (first, whole - 1) if late_rad > FINAL_STEP ** (FINAL_WINDOWS // 2) * early_rad else None

@@ -1,10 +1,7 @@
 """Growing sideways sway of a body on two legs, which the controlled variables hardly show.
 
 The sway is the peak-to-peak sideways lean of the centre of mass, so a constant lean does not count.
-Within a steady stretch of the run, it grows if it
-
-- has a `large_growth` over windows of `WINDOW_S`, or
-- rises in each third of the stretch, by `TOTAL_RATIO` in total, and ends above `SWAY_MIN_RAD`.
+The rules are those of `growing_sway`. A swing is slow, so windows and parts are longer.
 """
 
 from collections.abc import Iterator
@@ -13,24 +10,27 @@ from math import degrees, radians
 import numpy as np
 
 from decmesh.metrics.posture.growing_sway import (
-    STEADY_RATIO,
+    LARGE_RAD,
     SwayGrowth,
+    doubles_steadily,
     large_growth,
-    steady_stretches,
 )
 from decmesh.metrics.posture.indices import Samples
 from decmesh.metrics.posture.stance import sideways_lean_rad
+from decmesh.metrics.posture.steady_stretches import steady_stretches
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats
 
 WINDOW_S = 2.0
 """Near its stability limit, a body takes several seconds for one swing."""
-SWAY_MIN_RAD, TOTAL_RATIO = radians(0.5), 2.0
+SMALL_RAD, PARTS = radians(0.5), 3
 
 
-def growing_sideways_sway(run: Trajectory, samples: Samples) -> SwayGrowth | None:
-    """Return the first growth in a run with two legs, or None."""
-    return next(_growths(run, samples), None) if run.stance is not None else None
+def growing_sideways_sway(
+    run: Trajectory, samples: Samples, only_from_rad: float | None = None
+) -> SwayGrowth | None:
+    """Like `growing_sway`, for a run with two legs."""
+    return next(_growths(run, samples, only_from_rad), None) if run.stance is not None else None
 
 
 def peak_to_peak(values: Floats, parts: int) -> Floats:
@@ -38,7 +38,9 @@ def peak_to_peak(values: Floats, parts: int) -> Floats:
     return np.array([np.ptp(part) for part in np.array_split(values, parts)])
 
 
-def _growths(run: Trajectory, samples: Samples) -> Iterator[SwayGrowth]:
+def _growths(
+    run: Trajectory, samples: Samples, only_from_rad: float | None
+) -> Iterator[SwayGrowth]:
     lean_rad = sideways_lean_rad(run, samples.states)
     for from_s, until_s, period_s in steady_stretches(run):
         length_s = until_s - from_s
@@ -46,19 +48,16 @@ def _growths(run: Trajectory, samples: Samples) -> Iterator[SwayGrowth]:
         values_rad = lean_rad[slice(*np.searchsorted(samples.times_s, (from_s, until_s)))]
         if length_s < max(2 * WINDOW_S, 3 * period_s) or len(values_rad) <= windows:
             continue
-        for parts, rule in ((windows, large_growth), (3, _steady_growth)):
-            sways_rad = peak_to_peak(values_rad, parts)
-            if found := rule(sways_rad):
-                low, high = found
-                yield SwayGrowth(
-                    round(from_s + low * length_s / parts, 2),
-                    degrees(sways_rad[low]),
-                    round(from_s + (high + 1) * length_s / parts, 2),
-                    degrees(sways_rad[high]),
-                )
-
-
-def _steady_growth(sways_rad: Floats) -> tuple[int, int] | None:
-    first, middle, last = sways_rad
-    limit_rad = max(TOTAL_RATIO * first, STEADY_RATIO * middle, SWAY_MIN_RAD)
-    return (0, 2) if first < middle and last >= limit_rad else None
+        sways_rad = peak_to_peak(values_rad, windows)
+        found = large_growth(sways_rad, only_from_rad or LARGE_RAD)
+        if found is None and only_from_rad is None:
+            sways_rad = peak_to_peak(values_rad, PARTS)
+            found = (0, PARTS - 1) if doubles_steadily(sways_rad, 1.0, SMALL_RAD) else None
+        if found:
+            low, high = found
+            yield SwayGrowth(
+                round(from_s + low * length_s / len(sways_rad), 2),
+                degrees(sways_rad[low]),
+                round(from_s + (high + 1) * length_s / len(sways_rad), 2),
+                degrees(sways_rad[high]),
+            )
