@@ -110,6 +110,8 @@ class Suite:
             file = str(self._findings_of(spec).write("run", text))
         if result.numbers.get(ADVISES_RULES):
             self._notes.append(f"{spec.name}: {RULES_ADVICE}")
+        if result.follow_up is not None:
+            self._notes += [f"{spec.name}: {note}" for note in result.follow_up.notes or ()]
         for check in own_checks(spec, result, file):
             self._add(spec, check)
         if any(reason.status is Status.FAIL for reason in reasons):

@@ -10,7 +10,7 @@ from decmesh.sweep.journal import Entry
 from decmesh.sweep.runner import Experiment
 from protocol.robot.scenario import Scenario
 
-RULES = 11
+RULES = 12
 """Part of each journal key. Increase it when a stored result could differ from a new one."""
 
 

@@ -28,10 +28,10 @@ from decmesh.metrics.judging.follow_up import (
     stored_judging,
 )
 from decmesh.metrics.judging.follow_up_run import Continued, simulate_follow_up
-from decmesh.metrics.judging.gates import verdict_gate
+from decmesh.metrics.judging.gates import FAILURES, SETTLING_FAILURES, verdict_gate
 from decmesh.metrics.judging.host_limit import with_host_limit
 from decmesh.metrics.judging.judgement import Gate, Judgement, Reason, Status, judge
-from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
+from decmesh.metrics.judging.kinds import CATEGORIES, RunVerdict, VerdictKind
 from decmesh.metrics.judging.late_elections import with_late_elections
 from decmesh.metrics.judging.late_faults import late_reason, obstacle_reason
 from decmesh.metrics.judging.lockstep_repeat import repeat_in_lockstep
@@ -94,19 +94,30 @@ class RunAnalysis(RunMetrics):
             return None
         faults_end_tick = self.followed_ticks(is_test=self._is_test) if self._follows_faults else 0
         ticks = max(self._leader_horizon_tick(), faults_end_tick)
-        if ticks <= run.end_tick:
+        if ticks <= run.end_tick and not self._must_settle:
             return None
         known = self._observed_verdicts if faults_end_tick else None
         return simulate_follow_up(
             self,
             self._facts,
-            ticks=ticks,
+            ticks=max(ticks, run.end_tick),
             known=known,
             custom=self._custom,
             is_test=self._is_test,
             continued=self._continued,
             launched=self._launched,
+            extends_despite=self.allow if self._must_settle else None,
         )
+
+    @cached_property
+    def _must_settle(self) -> bool:
+        """Whether the verdict depends on evidence that the motion settles."""
+        if not (self._policy.needs_settling and can_continue(self)):
+            return False
+        if not SETTLING_FAILURES.isdisjoint(self.allow):
+            return False
+        kinds = {verdict.kind for verdict in self._observed_verdicts}.difference(self.allow)
+        return not any(CATEGORIES[kind] in FAILURES for kind in kinds)
 
     def followed_ticks(self, *, is_test: bool) -> int:
         """Return the duration that shows the outcome of all faults; 0 if the run itself does."""
@@ -141,7 +152,7 @@ class RunAnalysis(RunMetrics):
         """The failure of the follow-up, or the lack of one that the run needs."""
         follow_up = self.follow_up if self._follows_faults else None
         reason = late_reason(self.trajectory, self._open_faults, follow_up, self.allow)
-        if self._is_test and VerdictKind.LATE_FAULT not in self.allow:
+        if (self._is_test or self._must_settle) and VerdictKind.LATE_FAULT not in self.allow:
             return reason or obstacle_reason(follow_up)
         return reason
 

@@ -69,11 +69,12 @@ def summarise_run(
     """Judge and summarise a run; None if it ended during warm-up.
 
     Custom code gets a follow-up only if `is_gate`, from the files that the `launched` scenario
-    names. An MCAP file keeps the follow-up that it has.
+    names. A `strict` run is followed until it settles. An MCAP file keeps its follow-up.
     """
     if not recording.trajectory.ticks:
         return None
     policy = FollowUpPolicy.GATE if is_gate else FollowUpPolicy.BUILT_IN
+    policy = FollowUpPolicy.STRICT if strict else policy
     policy = FollowUpPolicy.NEVER if source.mcap else policy
     analysis = RunAnalysis(
         recording, follow_up=policy, strict=strict, allow=allow, launched=launched

@@ -4,7 +4,7 @@ from operator import attrgetter
 
 from msgspec.structs import replace
 
-from protocol.robot.scenario import Scenario
+from protocol.robot.scenario import ConflictError, Scenario
 
 
 def lengthened(scenario: Scenario, ticks: int) -> Scenario:
@@ -21,3 +21,12 @@ def lengthened(scenario: Scenario, ticks: int) -> Scenario:
         rig=replace(scenario.rig, late_plugs=tuple(plug for plug in plugs if plug.tick >= ticks)),
         events=tuple(sorted(events, key=attrgetter("tick"))),
     )
+
+
+def can_last(scenario: Scenario, ticks: int) -> bool:
+    """Return whether a scenario is valid with this duration."""
+    try:
+        lengthened(scenario, ticks)
+    except ConflictError:
+        return False
+    return True

@@ -8,6 +8,8 @@
 5. So is a run whose last election failed or whose leader is lost, to find its next leader.
 6. In a test, every run is followed for at least `FOLLOW_UP_S`, because it may fail without a fault.
    If a fault begins after the last election, the requirements on elections cover that time too.
+7. In a test and a strict run, the follow-up then doubles from `FOLLOW_UP_S` up to `SETTLING_S`,
+   until the motion has settled or has grown (`extension`).
 
 A trial is a run to which a search adds faults. It has up to three lengths, and the first failure is
 its outcome:
@@ -23,6 +25,8 @@ from typing import Literal, NamedTuple
 from protocol.robot.scenario import Scenario
 
 TAIL_S, FOLLOW_UP_S, TWO_LEGS_S = 4.0, 20.0, 30.0
+DOUBLINGS = 4
+SETTLING_S = FOLLOW_UP_S * 2**DOUBLINGS
 Length = Literal["own", "extended", "follow-up"]
 
 
@@ -34,6 +38,13 @@ def timed_end(scenario: Scenario, end_tick: int) -> int:
 def lasting_end(scenario: Scenario, tick: int) -> int:
     """Return the end of a follow-up that begins at `tick` (rules 2 and 6)."""
     return tick + round(FOLLOW_UP_S / scenario.run.tick_s)
+
+
+def settling_ends(scenario: Scenario, end_tick: int, followed_tick: int = 0) -> list[int]:
+    """Return the ends of the stages of rule 7, for a run that is followed to a tick anyway."""
+    lengths_s = (FOLLOW_UP_S * 2**doublings for doublings in range(DOUBLINGS + 1))
+    ends = (end_tick + round(length_s / scenario.run.tick_s) for length_s in lengths_s)
+    return sorted({max(end, followed_tick) for end in ends})
 
 
 def loss_end(scenario: Scenario, first_tick: int) -> int:

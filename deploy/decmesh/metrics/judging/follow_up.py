@@ -8,9 +8,9 @@ in-process, so a test lets their processes run on instead. `durations` has the r
 from dataclasses import replace
 from enum import Enum, auto
 from operator import attrgetter
-from typing import Annotated, Any, NamedTuple
+from typing import Annotated, Any, NamedTuple, Self
 
-from msgspec import UNSET, Meta, Struct, UnsetType, ValidationError, convert
+from msgspec import UNSET, Meta, Struct, UnsetType, ValidationError, convert, structs
 
 from decmesh.metrics.injected.faults import Fault, FaultKind
 from decmesh.metrics.injected.ledger import Ledger
@@ -39,10 +39,17 @@ class FollowUpPolicy(Enum):
     """Those with only built-in boards, which are fast and have no side effects."""
     GATE = auto()
     """Also those with custom code or emulated chips."""
+    STRICT = auto()
+    """Also those without an open fault, until their motion has settled."""
     TEST = auto()
-    """Also those without an open fault. A failure counts even if no fault causes it."""
+    """The same, but any failure in the first 20 s counts, even if no fault causes it."""
     REQUIREMENTS = auto()
     """Only those with a requirement that awaits the next leader. The caller follows the faults."""
+
+    @property
+    def needs_settling(self) -> bool:
+        """Whether a pass needs evidence that the motion settles."""
+        return self in (FollowUpPolicy.STRICT, FollowUpPolicy.TEST)
 
     def covers(self, scenario: Scenario) -> bool:
         """Return whether runs of a scenario get the follow-up that they need."""
@@ -76,6 +83,15 @@ class FollowUp(Struct, frozen=True):
     """The faults that had no effect in the run, but acted after its end."""
     ignored_faults: tuple[IgnoredFault, ...] | UnsetType = UNSET
     """Only in a test: the links whose faults a program began to ignore after the end of the run."""
+
+    open_sway: str | UnsetType = UNSET
+    """Only if its longest extension gave no evidence that the motion settles: the reason."""
+    notes: tuple[str, ...] | UnsetType = UNSET
+    """Its link conditions, and the limits of its evidence. They do not affect the verdict."""
+
+    def noting(self, note: str) -> Self:
+        """Return this result with a further note."""
+        return structs.replace(self, notes=(*(self.notes or ()), note))
 
     def withdraws(self, lost: LostEvent) -> bool:
         """Return whether a warning is void, because its fault acted after the end of the run."""
@@ -125,6 +141,12 @@ class OpenFault(NamedTuple):
     decided_tick: int
     """The duration of a run that shows it."""
     is_lasting: bool = False
+
+
+def followed_s(run: Trajectory, longer: RunMetrics) -> float:
+    """Return the time from the end of a run to the end or the collapse of its longer repeat."""
+    end_tick = longer.collapse.tick if longer.collapse else longer.trajectory.end_tick
+    return round(max(end_tick - run.end_tick, 0) * run.tick_s, 9)
 
 
 def can_follow(scenario: Scenario) -> bool:

@@ -1,7 +1,7 @@
 """The simulation of a follow-up, and the failures that count in it."""
 
-from collections.abc import Callable, Iterable
-from functools import partial
+from collections.abc import Callable, Collection, Iterable, Iterator
+from functools import lru_cache
 from math import radians
 from typing import Any, TypeVar
 
@@ -13,7 +13,9 @@ from decmesh.launch.forks import call_isolated
 from decmesh.launch.machine_errors import MachineError, note_error
 from decmesh.launch.protected_files import protected_files
 from decmesh.metrics.injected.lost_events import FaultId
-from decmesh.metrics.judging.follow_up import FollowUp, is_built_in, last_open_epoch
+from decmesh.metrics.judging.durations import settling_ends
+from decmesh.metrics.judging.extension import extended
+from decmesh.metrics.judging.follow_up import FollowUp, followed_s, is_built_in, last_open_epoch
 from decmesh.metrics.judging.gates import FAILURES
 from decmesh.metrics.judging.judgement import beyond
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict
@@ -24,10 +26,13 @@ from decmesh.metrics.network.time_to_leader import correct_decisions
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import continuation
 from decmesh.recording.ignored_faults import IgnoredFault
-from decmesh.recording.trajectory import Trajectory, simulated
+from decmesh.recording.trajectory import Simulation, Trajectory, simulated
+from decmesh.scenario.lengthening import can_last
 from module_agent.assembly import CustomParts
 from protocol.process.streams import one_line
+from protocol.robot.event_text import Pair, link_lanes
 from protocol.robot.host_paths import with_code_paths
+from protocol.robot.link_traces import LinkTraces
 from protocol.robot.scenario import ConflictError, Scenario, ScenarioError
 
 TIMEOUT_S_MIN, SLOWDOWN_MAX = 60.0, 10.0
@@ -49,6 +54,7 @@ def simulate_follow_up(
     is_test: bool,
     continued: Continued | None = None,
     launched: Scenario | None = None,
+    extends_despite: Collection[str] | None = None,
 ) -> FollowUp:
     """Repeat a run that has the `known` warnings, and continue it to `ticks` in total.
 
@@ -57,21 +63,35 @@ def simulate_follow_up(
     Custom code runs in a fork, so that it can neither print, hang nor end this process. It
     changes only copies of the files that the run has written.
     With `continued`, which only a test has, nothing is simulated. `launched` has the paths of the
-    custom code, which a recording lacks.
+    custom code, which a recording lacks. With `extends_despite`, the allowed kinds of warnings,
+    the same repeat then continues until its motion has settled.
     """
     run = metrics.trajectory
+    ends = [] if extends_despite is None else settling_ends(run.scenario, run.end_tick, ticks)
+    ends = [end for end in ends if end == ticks or can_last(run.scenario, end)]
+    last_tick = max([ticks, *ends])
 
-    def longer_run() -> Trajectory:
-        if continued:
-            return continued(ticks)
-        scenario = continuation(run, facts, ticks)
-        return simulated(with_code_paths(scenario, launched or scenario), custom)
+    def work() -> FollowUp:
+        try:
+            repeat = continued
+            if repeat is None:
+                scenario = continuation(run, facts, last_tick)
+                located = with_code_paths(scenario, launched or scenario)
+                repeat = Simulation(located, custom).until
+            longer_run = lru_cache(maxsize=1)(lambda end: RunMetrics(repeat(end)))
+            found = _judged(metrics, longer_run(ticks), known, custom, is_test=is_test)
+            kinds = {problem.kind for problem in found.problems}
+            if found.obstacle or found.is_fatal or not kinds.issubset(extends_despite or ()):
+                return found
+            is_slow = bool(continued or run.scenario.emulated)
+            return extended(found, run, longer_run, ends, is_slow=is_slow)
+        except (ConflictError, ScenarioError, OSError) as error:
+            return _obstructed(error)
 
-    work = partial(_simulate, metrics, longer_run, known, custom, is_test=is_test)
     if continued or is_built_in(run.scenario):
         return work()
     try:
-        result = call_custom_code(work, run, ticks)
+        result = call_custom_code(work, run, last_tick)
     except MachineError as error:
         return _obstructed(error)
     return result or FollowUp(0.0, obstacle=HUNG)
@@ -83,7 +103,7 @@ def call_custom_code(work: Callable[[], Result], run: Trajectory, ticks: int) ->
     Raises `MachineError`.
     """
     timeout_s = TIMEOUT_S_MIN + SLOWDOWN_MAX * run.wall_s * ticks / run.ticks
-    return call_isolated(protected_files()(work), timeout_s)
+    return call_isolated(protected_files()(work), timeout_s, watch_calls=True)
 
 
 def _obstructed(error: Exception) -> FollowUp:
@@ -92,40 +112,51 @@ def _obstructed(error: Exception) -> FollowUp:
     return FollowUp(0.0, obstacle=one_line(str(error)))
 
 
-def _simulate(
+def _judged(
     metrics: RunMetrics,
-    longer_run: Callable[[], Trajectory],
+    longer: RunMetrics,
     known: Iterable[RunVerdict] | None,
     custom: CustomParts,
     *,
     is_test: bool,
 ) -> FollowUp:
-    run = metrics.trajectory
-    try:
-        longer = RunMetrics(longer_run())
-        scenario = longer.trajectory.scenario
-        if not _repeats(longer.trajectory, run):
-            return FollowUp(0.0, obstacle="an in-process run did not repeat the motion")
-        problems = () if known is None else beyond(_failures(longer), known)
-        if fatal := [each for each in problems if CATEGORIES[each.kind] is Category.FATAL]:
-            problems = tuple(fatal)
-        elif not is_test and problems and (scenario.events or scenario.link_faults):
-            fault_free = simulated(replace(scenario, events=(), link_faults=()), custom)
-            problems = beyond(problems, _failures(RunMetrics(fault_free)))
-    except (ConflictError, ScenarioError, OSError) as error:
-        return _obstructed(error)
-    end_tick = longer.collapse.tick if longer.collapse else longer.trajectory.end_tick
-    simulated_s = round(max(end_tick - run.end_tick, 0) * run.tick_s, 9)
+    """Judge the first stage of a follow-up, in which every kind of failure counts."""
+    run, scenario = metrics.trajectory, longer.trajectory.scenario
+    if not _repeats(longer.trajectory, run):
+        return FollowUp(0.0, obstacle="an in-process run did not repeat the motion")
+    problems = () if known is None else beyond(_failures(longer), known)
+    if fatal := [each for each in problems if CATEGORIES[each.kind] is Category.FATAL]:
+        problems = tuple(fatal)
+    elif not is_test and problems and (scenario.events or scenario.link_faults):
+        fault_free = simulated(replace(scenario, events=(), link_faults=()), custom)
+        problems = beyond(problems, _failures(RunMetrics(fault_free)))
     legs = [each.legs.values() or [each] for each in (metrics, longer)]
     return FollowUp(
-        simulated_s,
+        followed_s(run, longer),
         problems,
         acted_later=() if known is None else _acted_later(metrics, longer),
         next_leader_ticks=tuple(map(_next_leader_tick, *legs)),
         failover_end_ticks=tuple(map(_failover_end_tick, *legs)),
         election_values=(is_test and election_values(metrics, longer)) or UNSET,
         ignored_faults=_ignored_later(run, longer.trajectory) or UNSET,
+        notes=tuple(_trace_notes(run.scenario)) or UNSET,
     )
+
+
+def _trace_notes(scenario: Scenario) -> Iterator[str]:
+    """Name the conditions in which a trace leaves its links. It is not replayed beyond the run."""
+    final = {pair: step.changes for step in LinkTraces(scenario).steps for pair in step.pairs}
+    by_state: dict[str, list[Pair]] = {}
+    for pair, changes in final.items():
+        delay_ms = 1e3 * changes.get("delay_ticks", 0.0) * scenario.run.tick_s
+        state = f"{delay_ms:g} ms delay and {100 * changes.get('loss', 0.0):.3g} % loss"
+        by_state.setdefault(state, []).append(pair)
+    if by_state:
+        states = (
+            f"{state} on {', '.join(link_lanes(pairs, scenario.joints))}"
+            for state, pairs in by_state.items()
+        )
+        yield f"the follow-up does not replay the trace, but keeps {'; '.join(states)}"
 
 
 def _next_leader_tick(own: RunMetrics, longer: RunMetrics) -> int | None:

@@ -34,6 +34,8 @@ FEASIBLE = Gate(EXIT_CODE.categories | {Category.LOST_POSTURE}).allowing({Verdic
 
 FAILURES = frozenset({Category.FATAL, Category.LOST_POSTURE, Category.EXCEEDED_LIMIT})
 """The warnings that count in a follow-up."""
+SETTLING_FAILURES = frozenset({VerdictKind.GROWING_SWAY, VerdictKind.LATE_FAULT})
+"""Allowing one of these warnings waives the evidence that the motion settles."""
 TRIAL = Gate(
     DEFAULT.categories
     - {Category.SUBSTITUTION, Category.HOST_LIMIT, Category.FAULTY_ELECTIONS}

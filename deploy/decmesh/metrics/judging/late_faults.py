@@ -63,7 +63,8 @@ def _later_failure(
         if problem.kind not in allow or CATEGORIES.get(problem.kind) is Category.FATAL
     )
     if (first := next(counted, None)) is None:
-        return None
+        line = follow_up.open_sway
+        return Reason(Category.UNDECIDED, one_line(line)) if line else None
     time = f"{follow_up.simulated_s:.3g} s"
     if first.kind == VerdictKind.FALL:
         cause = f", following {_names(run, faults)}" if faults else ""
