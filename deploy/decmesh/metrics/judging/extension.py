@@ -1,7 +1,8 @@
 """The extension of a follow-up, until the robot's motion has settled or has grown.
 
 1. The added time judges only sway and falls. Rare link failures would otherwise accumulate.
-2. Only a large growth counts in it. A small one is left to the next, longer stage.
+2. Only a large growth counts in it. A small one of the first stage stands only for as long as the
+   longer stages show it too.
 3. After the last stage, a sway that does not rise passes up to its `limit_rad`.
 4. A slow robot's last stage is the first in which its sway does not rise.
 5. An error of custom code ends the evidence. The verdict up to that tick stands.
@@ -16,7 +17,7 @@ from msgspec import structs
 
 from decmesh.metrics.injected.faults import sensor_faults
 from decmesh.metrics.judging.follow_up import FollowUp, followed_s
-from decmesh.metrics.judging.kinds import RunVerdict
+from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from decmesh.metrics.judging.verdicts import fall_verdicts, sway_verdicts
 from decmesh.metrics.posture.growing_sway import LARGE_RAD
 from decmesh.metrics.posture.settling import NOISY_RAD, SMALL_RAD, Sway, final_sway, is_noisy
@@ -42,6 +43,9 @@ def extended(
             return found.noting("a sensor drifts without an end, so the sway cannot settle")
         if problems := late_problems(longer):
             return structs.replace(found, problems=problems)
+        if found.problems and not any(sway_verdicts(longer)):
+            others = (each for each in found.problems if each.kind != VerdictKind.GROWING_SWAY)
+            found = structs.replace(found, problems=tuple(others))
         if error:
             return found.noting(f"the follow-up ended before the sway had settled: {error}")
         is_last = end == ends[-1]

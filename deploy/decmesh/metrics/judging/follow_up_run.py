@@ -18,7 +18,7 @@ from decmesh.metrics.judging.extension import extended
 from decmesh.metrics.judging.follow_up import FollowUp, followed_s, is_built_in, last_open_epoch
 from decmesh.metrics.judging.gates import FAILURES
 from decmesh.metrics.judging.judgement import beyond
-from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict
+from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.late_elections import election_values
 from decmesh.metrics.judging.verdicts import verdicts
 from decmesh.metrics.network.failover import first_open_loss
@@ -80,7 +80,7 @@ def simulate_follow_up(
                 repeat = Simulation(located, custom).until
             longer_run = lru_cache(maxsize=1)(lambda end: RunMetrics(repeat(end)))
             found = _judged(metrics, longer_run(ticks), known, custom, is_test=is_test)
-            kinds = {problem.kind for problem in found.problems}
+            kinds = {problem.kind for problem in found.problems} - {VerdictKind.GROWING_SWAY}
             if found.obstacle or found.is_fatal or not kinds.issubset(extends_despite or ()):
                 return found
             is_slow = bool(continued or run.scenario.emulated)
