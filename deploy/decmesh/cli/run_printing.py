@@ -133,7 +133,8 @@ def _print_figures(finished: "FinishedRun", *, as_json: bool, verbose: bool) -> 
 
     run = finished.trajectory
     # These follow the run, because only its events include the live commands.
-    for note in unchecked_fault_notes(run.scenario, run.events, run.substituted):
+    unchecked = unchecked_fault_notes(run.scenario, run.events, run.substituted)
+    for note in (*unchecked, *(finished.follow_up.notes or ())):
         log(note)
     if as_json:
         print_losses(finished)

@@ -52,6 +52,9 @@ def verdict_line(
     hint = _gate_hint(judgement, options) if needs_hint else ""
     if not (needs_hint or options.hot_plug):
         hint = _hot_plug_hint(runs, judgement)
+    followed_s = max(run.finished.follow_up.simulated_s for run in runs)
+    if options.strict and followed_s and not judgement.reasons:
+        hint = f"followed up for {followed_s:g} s"
     summaries = [run.finished.summary for run in runs]
     return verdict_output(summaries, judgement.reasons, hint, verbose=verbose)
 

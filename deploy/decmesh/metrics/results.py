@@ -15,7 +15,7 @@ from decmesh.launch.machine import usable_cores
 from decmesh.launch.processes import SPOOL
 from decmesh.launch.run import SUMMARY
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up import FollowUp, FollowUpPolicy, stored_judging
 from decmesh.metrics.summary import Summary, write_summary
 from decmesh.recording.arrays import Recording
 from decmesh.recording.files import MCAP, UnreadableError
@@ -40,6 +40,11 @@ class FinishedRun(NamedTuple):
     def trajectory(self) -> Trajectory:
         """The recorded motion."""
         return self.recording.trajectory
+
+    @property
+    def follow_up(self) -> FollowUp:
+        """The result of its follow-up; one of no duration if it had none."""
+        return stored_judging(self.recording.facts).follow_up or FollowUp(0.0)
 
 
 def open_spool(folder: Path) -> RecordSource | None:

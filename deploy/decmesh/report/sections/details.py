@@ -47,6 +47,13 @@ def _length(run: ReportedRun) -> str:
     return f"{run.analysis.simulated_s:g} s, {counted(run.recording.trajectory.ticks, 'tick')}"
 
 
+def _follow_up(run: ReportedRun) -> str:
+    follow_up = run.analysis.follow_up
+    if follow_up is None or follow_up.obstacle:
+        return NONE
+    return "; ".join([f"{follow_up.simulated_s:g} s", *(follow_up.notes or ())])
+
+
 def _speed(run: ReportedRun) -> str:
     per_s, wall_s = run.analysis.ticks_per_s, run.recording.trajectory.wall_s
     return NONE if per_s is None or run.is_excerpt else f"{wall_s:.1f} s, {per_s:,.0f} ticks/s"
@@ -163,6 +170,7 @@ FACTS: dict[str, Callable[[ReportedRun], str]] = {
     "boards": lambda run: ", ".join(run.joints),
     "result": _ended,
     "duration": _length,
+    "follow-up": _follow_up,
     "wall time": _speed,
     "chatter": _chatter,
     "energy, positive": lambda run: f"{run.analysis.energy.positive:.2f} J",
