@@ -130,7 +130,7 @@ class Category(StrEnum):
     UNTESTED = "untested"
     """A fault could not act, or began too late to show its effect."""
     UNDECIDED = "undecided"
-    """The outcome of a fault needs a follow-up, which the run did not get. It is no warning."""
+    """A fault needs a follow-up that the run lacks, or the sway did not settle. Not a warning."""
 
     @property
     def is_inconclusive(self) -> bool:
