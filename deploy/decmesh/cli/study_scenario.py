@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from statistics import fmean
 from time import monotonic
 from typing import TYPE_CHECKING, Annotated, Any, Literal
 
@@ -196,12 +195,26 @@ def _solution_gate(study: "Study") -> "Gate":
 def _is_violated(
     request: "StudyRequest", study: "Study", best: "tuple[Point, float] | None"
 ) -> bool:
-    """Return whether a run fails a requirement, unless the best candidate meets them all."""
+    """Return whether a run fails a requirement, unless the best candidate meets them all.
+
+    A candidate that ranks lower for a missed outage counts like the best, so that its rank does not
+    affect the exit code.
+    """
     from decmesh.metrics.judging import gates
+    from decmesh.studies.study.optimise import is_solution
+    from decmesh.studies.study.outages import misses_outage
     from decmesh.studies.study.row_judgement import row_judgement
 
-    if best is not None and _is_solution(request, study, best[0], gates.FEASIBLE):
-        return False
+    if best is not None:
+        measure = request.measured[0]
+        demoted = (
+            runs
+            for runs in _candidates(study.rows, request.keys)
+            if any(misses_outage(row, measure) for row in runs)
+        )
+        contenders = _rows_at(best[0], study.rows), *demoted
+        if any(is_solution(runs, measure, gates.FEASIBLE) for runs in contenders):
+            return False
     return any(row_judgement(row).counted(gates.STUDY_EXIT_CODE) for row in study.rows)
 
 
@@ -274,31 +287,31 @@ def _rows_at(point: "Point", rows: "Sequence[Row]") -> "list[Row]":
     return list({row.get(SEED): row for row in matching}.values())
 
 
-def _is_solution(
-    request: "StudyRequest", study: "Study", point: "Point", gate: "Gate | None" = None
-) -> bool:
+def _is_solution(request: "StudyRequest", study: "Study", point: "Point") -> bool:
     """Return whether the runs of all seeds at a point are valid for the optimisation."""
-    from decmesh.studies.study.optimise import NEVER, cost
+    from decmesh.studies.study.optimise import is_solution
 
-    gate = gate or _solution_gate(study)
-    return all(cost(row, request.measured[0], gate) < NEVER for row in _rows_at(point, study.rows))
+    return is_solution(_rows_at(point, study.rows), request.measured[0], _solution_gate(study))
 
 
-def _best_rows(
-    rows: "Sequence[Row]", keys: Sequence[str], measure: str, gate: "Gate"
-) -> "list[Row]":
-    """Return the runs of the best candidates: all seeds of each, and each run once."""
-    from decmesh.studies.study.optimise import cost
+def _candidates(rows: "Sequence[Row]", keys: Sequence[str]) -> "list[list[Row]]":
+    """Return the runs of each candidate: all its seeds, and each run once."""
     from decmesh.studies.study.run import SEED
 
     candidates: dict[tuple[object, ...], dict[object, Row]] = {}
     for row in rows:
         candidates.setdefault(tuple(row[key] for key in keys), {})[row.get(SEED)] = row
-    ranked = sorted(
-        candidates.values(),
-        key=lambda runs: fmean(cost(row, measure, gate) for row in runs.values()),
-    )
-    return [row for runs in ranked[:BEST_CANDIDATES_SHOWN] for row in runs.values()]
+    return [list(runs.values()) for runs in candidates.values()]
+
+
+def _best_rows(
+    rows: "Sequence[Row]", keys: Sequence[str], measure: str, gate: "Gate"
+) -> "list[Row]":
+    """Return the runs of the best candidates."""
+    from decmesh.studies.study.optimise import rank
+
+    ranked = sorted(_candidates(rows, keys), key=lambda runs: rank(runs, measure, gate))
+    return [row for runs in ranked[:BEST_CANDIDATES_SHOWN] for row in runs]
 
 
 def _best_line(measure: str, best: "tuple[Point, float] | None") -> str:
@@ -311,6 +324,26 @@ def _best_line(measure: str, best: "tuple[Point, float] | None") -> str:
     point, minimum = best
     setting = " ".join(f"{key}={value}" for key, value in point.items())
     return f"{measure} is {minimum:.4g} with {setting}"
+
+
+def _outage_notes(measure: str, best_runs: "Sequence[Row]", rows: "Sequence[Row]") -> list[str]:
+    """Return a line if missed outages limit the result. `best_runs` is empty without a solution."""
+    from decmesh.studies.study.outages import misses_outage, requests_no_outage
+
+    if not best_runs:
+        is_missed = any(misses_outage(row, measure) for row in rows)
+        line = f"A candidate whose outage never happened counts as having no {measure}."
+        return [line] if is_missed else []
+    if missed := sum(misses_outage(row, measure) for row in best_runs):
+        line = (
+            "Note: this value can be too short. An outage never happened, or did not hit the"
+            f" leader, in {missed:,} of {counted(len(best_runs), 'run')} of this candidate, and no"
+            " solution had all its outages. Check the events and the --vary ranges."
+        )
+        return [line]
+    if all(requests_no_outage(row, measure) for row in best_runs):
+        return [f"Note: {measure} is 0 because no leader was lost; add an event that unplugs one."]
+    return []
 
 
 def _print_results(
@@ -338,7 +371,8 @@ def _print_results(
         rows = _best_rows(rows, request.keys, request.measured[0], _solution_gate(study))
         title = f"The best of {title}"
         best = best if _is_solution(request, study, best[0]) else None
-        notes = [_best_line(request.measured[0], best), ""]
+        measure, best_runs = request.measured[0], _rows_at(best[0], study.rows) if best else []
+        notes = [_best_line(measure, best), *_outage_notes(measure, best_runs, study.rows), ""]
         facts |= dict(zip(("best", "least"), best or (None, None), strict=True))
     judged = study.rows if best is None else _rows_at(best[0], study.rows)
     groups = grouped(rows, request.keys, request.measured)

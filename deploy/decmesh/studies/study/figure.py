@@ -4,7 +4,7 @@ With one or two keys, it shows lines through the means, with bars from minimum t
 keys, or with sampled values, it shows a dot for each run against each key in turn.
 
 If a run fell, a further panel shows the fall rate and its confidence interval. Values that omit
-runs, include a fall or are lower bounds have the same marks as in the table. As in
+runs, include a fall, lack an outage or are lower bounds have the same marks as in the table. As in
 `decmesh.plots.figures`, the same rows give a byte-identical file.
 """
 
@@ -28,8 +28,9 @@ from decmesh.studies.fall_rate import FALLEN, LEFT_OUT
 from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
 from decmesh.studies.figure_files import save_figure
 from decmesh.studies.study.groups import StudyGroup, group_of, grouped, is_lower_bound, is_valid
+from decmesh.studies.study.outages import misses_outage
 from decmesh.studies.study.run import SEED
-from decmesh.studies.study.table import LOWER_BOUND, marks
+from decmesh.studies.study.table import LOWER_BOUND, MISSED_OUTAGE, marks
 from plant_server.session.record import FELL
 
 PANEL_IN = 1.95
@@ -53,6 +54,7 @@ MARKS = {
     LEFT_OUT: "leaves runs out",
     FALLEN: "includes a fall",
     LOWER_BOUND: "lower bound",
+    MISSED_OUTAGE: "outage missed",
 }
 
 
@@ -218,7 +220,8 @@ def _dots(axes: Axes, x: KeyScale, rows: Sequence[dict[str, Any]], name: str) ->
     axes.plot([x.at(row[x.key]) for row in defined], [row[name] for row in defined], **dots)
     for row in defined:
         bound = LOWER_BOUND if is_lower_bound(row, name) else ""
-        text = bound + marks(group_of([row], [name]), name) if row["ending"] == FELL else bound
+        is_marked = row["ending"] == FELL or misses_outage(row, name)
+        text = bound + marks(group_of([row], [name]), name) if is_marked else bound
         mark_point(axes, x.at(row[x.key]), row[name], text, dots["color"])
     _crosses(axes, [x.at(row[x.key]) for row in rows if not is_valid(row) or row.get(name) is None])
 

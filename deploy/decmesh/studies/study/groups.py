@@ -11,7 +11,8 @@ from typing import Any, NamedTuple
 from decmesh.metrics.measures import COVERED_BY, OUTCOME_MEASURES
 from decmesh.studies.fall_rate import FallRate, fall_rate
 from decmesh.studies.run_status import FAILED, status_in
-from decmesh.studies.study.requirements import LOWER_BOUNDS, RequirementTally, tallies
+from decmesh.studies.study.outages import OUTAGE_DOUBTS, MissedOutages, missed_outages
+from decmesh.studies.study.requirements import LOWER_BOUNDS, RequirementTally, results_in, tallies
 from plant_server.session.record import COMPLETE, FELL
 
 
@@ -55,6 +56,8 @@ class StudyGroup(NamedTuple):
     """For each latency measure that skips elections, the number that it covers."""
     requirements: list[RequirementTally]
     """For each requirement, the number of violations and the worst value."""
+    no_outage: dict[str, MissedOutages]
+    """The runs whose outage never happened, for each measured or required time that has any."""
 
 
 def grouped(
@@ -76,6 +79,7 @@ def group_of(
     """Summarise runs as one group."""
     valid = list(filter(is_valid, runs))
     endings = Counter(run["ending"] for run in runs)
+    shown = {*measured, *(result.measure for run in runs for result in results_in(run))}
     return StudyGroup(
         values=values or {},
         runs=len(runs),
@@ -92,6 +96,11 @@ def group_of(
             if name in COVERED_BY
         },
         requirements=tallies(runs),
+        no_outage={
+            name: missed
+            for name in OUTAGE_DOUBTS
+            if name in shown and (missed := missed_outages(valid, name))
+        },
     )
 
 

@@ -7,13 +7,18 @@ A late fall costs less than an early one, and a failed run costs most. A violati
 further its value is from the limit, which guides the search to the region that meets the
 requirements.
 
+A fail-over or recovery time is too short if its outage never happened, so a candidate's `Tier`
+comes before its cost. Candidates that all miss an outage alike keep the order of their costs.
+
 The same seed requests the same runs, so an interrupted optimisation resumes from its journal.
 """
 
 from collections.abc import Callable, Iterable, Sequence
+from enum import IntEnum
 from math import ceil, isinf
-from typing import Any
+from typing import Any, NamedTuple
 
+import numpy as np
 import scipy  # Submodules load on first use; most studies optimise nothing.
 
 from decmesh.metrics.judging import gates
@@ -23,6 +28,8 @@ from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import violations
 from decmesh.studies.run_status import status_in
 from decmesh.studies.study.design import Point, ValueRange
+from decmesh.studies.study.groups import is_valid
+from decmesh.studies.study.outages import OUTAGE_DOUBTS, misses_outage
 from decmesh.studies.study.requirements import excess, results_in
 from decmesh.studies.study.row_judgement import row_judgement
 from decmesh.studies.study.task import Row
@@ -34,9 +41,63 @@ NEVER, FELL, FAILED = 1e6, 2e6, 3e6
 """The least cost of a disqualified run, and upper bounds for one that falls or fails."""
 VIOLATION_MAX = 5e5
 """The most that violated requirements add to `NEVER`."""
+TIER_STEP = 10 * FAILED
+"""More than any cost of a time, so that one number orders the candidates by tier and cost."""
+TOLERANCE = 0.01
+"""The search ends when the standard deviation of its costs is this fraction of their mean."""
 
 RunAll = Callable[[list[Point]], list[Row]]
 """A function that runs points with all their seeds, and returns the rows in the same order."""
+
+
+class Tier(IntEnum):
+    """The classes of candidates, the best first. A measure that needs no outage has only one."""
+
+    ORDINARY = 0
+    SOME_OUTAGES = 1
+    """A solution that missed an outage, but measured another one or that of another seed."""
+    EXCLUDED = 2
+    NO_OUTAGE = 3
+    """No run measured an outage. If another candidate fell in its outage, there is no solution."""
+    INVALID = 4
+    """Every run failed or diverged."""
+
+
+class Rank(NamedTuple):
+    """The place of a candidate among others; less is better."""
+
+    tier: Tier
+    cost: float
+
+
+class _Objective:
+    """The ranks of candidates as the single numbers that SciPy minimises, its "energies"."""
+
+    def __init__(self, measure: str, gate: Gate) -> None:
+        self._measure, self._gate = measure, gate
+        self._ranks: dict[float, Rank] = {}
+        self._mean_costs: dict[tuple[str, ...], float] = {}
+
+    def energy(self, point: Point, runs: Sequence[Row]) -> float:
+        """Rank a candidate, and return its energy."""
+        place = rank(runs, self._measure, self._gate)
+        energy = place.tier * TIER_STEP + place.cost
+        self._ranks[energy] = place
+        self._mean_costs[tuple(point.values())] = mean_cost(runs, self._measure, self._gate)
+        return energy
+
+    def mean_cost_at(self, point: Point) -> float:
+        """Return the mean cost of a ranked candidate over all its seeds, as in the table."""
+        return self._mean_costs[tuple(point.values())]
+
+    def has_converged(self, intermediate_result: Any) -> bool:
+        """Apply SciPy's criterion to the costs, because the energies of a high tier are similar.
+
+        SciPy recognises this kind of callback by the name of its parameter.
+        """
+        places = [self._ranks[energy] for energy in intermediate_result.population_energies]
+        costs, tiers = [place.cost for place in places], {place.tier for place in places}
+        return len(tiers) == 1 and bool(np.std(costs) <= TOLERANCE * abs(np.mean(costs)))
 
 
 def minimise(
@@ -65,13 +126,15 @@ def minimise(
             for member in population
         ]
 
-    def costs(_function: object, population: Iterable[Sequence[float]]) -> list[float]:
+    objective = _Objective(measure, gate)
+
+    def energies(_function: object, population: Iterable[Sequence[float]]) -> list[float]:
         generation = points(population)
         rows = run_all(generation)
         seeds = len(rows) // len(generation)
         return [
-            sum(cost(row, measure, gate) for row in rows[i : i + seeds]) / seeds
-            for i in range(0, len(rows), seeds)
+            objective.energy(point, rows[i * seeds : (i + 1) * seeds])
+            for i, point in enumerate(generation)
         ]
 
     search: Any = scipy.optimize.differential_evolution
@@ -81,12 +144,41 @@ def minimise(
         init=scipy.stats.qmc.LatinHypercube(len(ranges), rng=seed).random(size),
         maxiter=max(1, ceil(candidates / size) - 1),
         rng=seed,
-        tol=0.0 if constrained else 0.01,
+        tol=0.0,
+        callback=None if constrained else objective.has_converged,
         polish=False,
         updating="deferred",
-        workers=costs,
+        workers=energies,
     )
-    return points([result.x.tolist()])[0], float(result.fun)
+    (best,) = points([result.x.tolist()])
+    return best, objective.mean_cost_at(best)
+
+
+def rank(runs: Sequence[Row], measure: str, gate: Gate = gates.SOLUTION) -> Rank:
+    """Rank a candidate by the runs of its seeds."""
+    mean = mean_cost(runs, measure, gate)
+    if measure not in OUTAGE_DOUBTS:
+        return Rank(Tier.ORDINARY, mean)
+    if not (valid := list(filter(is_valid, runs))):
+        return Rank(Tier.INVALID, mean)
+    measured = [row for row in valid if row[measure] or not misses_outage(row, measure)]
+    if not measured:
+        return Rank(Tier.NO_OUTAGE, mean)
+    if not is_solution(runs, measure, gate):
+        return Rank(Tier.EXCLUDED, mean)
+    if any(misses_outage(row, measure) for row in runs):
+        return Rank(Tier.SOME_OUTAGES, mean_cost(measured, measure, gate))
+    return Rank(Tier.ORDINARY, mean)
+
+
+def is_solution(runs: Sequence[Row], measure: str, gate: Gate = gates.SOLUTION) -> bool:
+    """Return whether no run of a candidate is disqualified."""
+    return all(cost(row, measure, gate) < NEVER for row in runs)
+
+
+def mean_cost(runs: Sequence[Row], measure: str, gate: Gate = gates.SOLUTION) -> float:
+    """Return the mean `cost` of some runs."""
+    return sum(cost(row, measure, gate) for row in runs) / len(runs)
 
 
 def cost(row: Row, measure: str, gate: Gate = gates.SOLUTION) -> float:

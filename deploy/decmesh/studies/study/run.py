@@ -29,6 +29,7 @@ from decmesh.scenario.requirements import requirement_notes
 from decmesh.scenario.schema.tables import SEED_LIMIT
 from decmesh.studies.run_status import COLLAPSE_CHECKED, FAILED, stored_status
 from decmesh.studies.study.design import Point, cell_of
+from decmesh.studies.study.outages import lacks_outage_evidence
 from decmesh.studies.study.overlaps import SettingOrder
 from decmesh.studies.study.requirements import (
     EVIDENCE,
@@ -214,6 +215,8 @@ def _encode(row: Row) -> Entry | None:
 def _decode(task: StudyTask, entry: Entry) -> Row:
     status = stored_status(task.scenario, entry)
     if not can_judge(entry, task.scenario, is_gate=task.is_gate, allow=task.options.allow):
+        raise KeyError(EVIDENCE)
+    if lacks_outage_evidence(entry, task.scenario, task.measured):
         raise KeyError(EVIDENCE)
     outdated = BASELINE not in entry and first_baseline_differs(task.scenario)
     dropped = (BASELINE, COLLAPSE_CHECKED, *(FURTHER if outdated else ()))

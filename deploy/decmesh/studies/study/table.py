@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from rich.table import Table
 
+from decmesh.scenario.requirements import parse_requirement
 from decmesh.studies.fall_rate import (
     FALLEN,
     FALLEN_LEGEND,
@@ -18,6 +19,7 @@ from decmesh.studies.tables import titled_table
 LINES_MAX = 50
 """Further points appear only in the data files."""
 LOWER_BOUND = "≥"
+MISSED_OUTAGE = "‡"
 
 
 def study_table(
@@ -71,14 +73,23 @@ def mark_legend(groups: Sequence[StudyGroup]) -> Iterator[str]:
         yield FALLEN_LEGEND
     if any(spread.lower_bound for spread in spreads):
         yield f"{LOWER_BOUND} lower bound: a run ended before the next correct decision."
+    if any(group.no_outage for group in groups):
+        yield (
+            f"{MISSED_OUTAGE} includes runs whose outage never happened or, for a fail-over, did"
+            " not hit the leader; the time can be too short."
+        )
 
 
 def marks(group: StudyGroup, name: str) -> str:
     """Return the marks that follow the value of a measure."""
-    spread = group.spreads[name]
+    spread, missed = group.spreads[name], _outage_mark(group, name)
     if spread is None:
-        return ""
-    return (LEFT_OUT if spread.left_out else "") + (FALLEN if spread.fallen else "")
+        return missed
+    return (LEFT_OUT if spread.left_out else "") + (FALLEN if spread.fallen else "") + missed
+
+
+def _outage_mark(group: StudyGroup, name: str) -> str:
+    return MISSED_OUTAGE if name in group.no_outage else ""
 
 
 def rate_cell(group: StudyGroup) -> str:
@@ -105,11 +116,12 @@ def _requirement_cell(group: StudyGroup, text: str) -> str:
     if tally is None:
         return "-"
     count = f" ({tally.violated})" if 0 < tally.violated < tally.runs else ""
-    return f"{'violated' if tally.violated else 'met'}{count}: {tally.worst_text}"
+    mark = _outage_mark(group, parse_requirement(text).measure)
+    return f"{'violated' if tally.violated else 'met'}{count}: {tally.worst_text}{mark}"
 
 
 def _cell(group: StudyGroup, name: str) -> str:
-    spread, lines = group.spreads[name], ["-"]
+    spread, lines = group.spreads[name], ["-" + marks(group, name)]
     if spread is not None:
         mean, low, high = map(_number, (spread.mean, spread.least, spread.most))
         bound = LOWER_BOUND if spread.lower_bound else ""
@@ -118,6 +130,10 @@ def _cell(group: StudyGroup, name: str) -> str:
             lines[0] += f" ({low} to {bound}{high})"
         if spread.left_out:
             lines.append(f"{group.runs - spread.left_out} of {group.runs} runs")
+    if (missed := group.no_outage.get(name)) and missed.runs < group.runs:
+        lines.append(f"{MISSED_OUTAGE} in {missed.runs} of {group.runs} runs")
+        if missed.mean_of_others is not None:
+            lines.append(f"others: {_number(missed.mean_of_others)}")
     if name in group.elections_covered and group.elections:
         lines.append(f"{group.elections_covered[name]:,} of {group.elections:,} elections")
     return "\n".join(lines)

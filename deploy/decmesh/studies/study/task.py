@@ -18,6 +18,7 @@ from decmesh.metrics.measures import (
 )
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.studies.run_status import FAILED, status_of
+from decmesh.studies.study.outages import leader_evidence
 from decmesh.studies.study.requirements import (
     EVIDENCE,
     LOWER_BOUNDS,
@@ -99,6 +100,7 @@ def _row(task: StudyTask, run: RunAnalysis) -> Row:
     }
     row[RANKED_VALUES] = ranked_values(run, row)
     row[EVIDENCE] = evidence_of(run)
+    row[EVIDENCE] |= leader_evidence(run, row)
     return row if status.failure is None else row | failure_row(status.failure)
 
 

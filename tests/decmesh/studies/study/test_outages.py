@@ -1,0 +1,220 @@
+"""A fail-over or recovery time without its outage is marked, and never wins an optimisation."""
+
+import json
+import random
+import tomllib
+
+import pytest
+from scipy.optimize import differential_evolution
+from scipy.stats.qmc import LatinHypercube
+
+from decmesh.scenario.load import load
+from decmesh.studies.study.design import parse_vary, search_ranges
+from decmesh.studies.study.figure import study_drawing
+from decmesh.studies.study.groups import grouped
+from decmesh.studies.study.optimise import minimise, rank
+from decmesh.studies.study.outages import LEADER_LOST, OUTAGE_DOUBTS, misses_outage
+from decmesh.studies.study.requirements import EVIDENCE
+from decmesh.studies.study.run import SCENARIO_RUNS
+from decmesh.studies.study.task import StudyTask, run_task
+from tests.commands import decmesh
+from tests.decmesh.studies.study.test_failures import rendered
+
+FAILOVER, RECOVERY = "failover_ms", "recovery_ms"
+SETTINGS = (
+    "run.duration_s=2",
+    "election.rounds=2",
+    "unattended.how=braked",
+)
+RING, TWO_LEGS = 'network.spare_links=["ankle-hip"]', "body.legs=2"
+SEVERAL_WINNERS = "link.delay_ms=2"
+
+
+def unplug(joint, at_s=1.01):
+    return f'event=[{{at_s={at_s},do="unplug",joint="{joint}",duration_s=0.1}}]'
+
+
+def task_of(*settings, measured=(FAILOVER,)):
+    return StudyTask(0, load("paper", [*SETTINGS, *settings]), further=False, measured=measured)
+
+
+def row(value, *, missed=False, ending="complete", x=1, measure=FAILOVER):
+    reasons = [["fatal", "fall"]] if ending == "fell" else []
+    evidence = {"reasons": reasons, "doubts": [OUTAGE_DOUBTS[measure]] if missed else []}
+    facts = {"ending": ending, "ended_s": 1.0, "chatter_nm": 0.0, "verdicts": ""}
+    return {"x": x, measure: value, "fell": int(ending == "fell"), **facts, EVIDENCE: evidence}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("settings", "is_zero", "marked"),
+    [
+        ((RING, unplug("leader")), False, set()),
+        ((RING, unplug("leader"), SEVERAL_WINNERS), True, {FAILOVER, RECOVERY}),
+        ((RING, unplug("knee")), True, {FAILOVER}),
+        # The successor is enabled in the tick of the loss, so this 0 is a measurement.
+        ((RING, unplug("leader", 1.002)), True, set()),
+        ((RING, "link.loss=0.1"), True, set()),
+        ((TWO_LEGS, unplug("left_leader")), False, set()),
+        ((TWO_LEGS, unplug("right_hip")), True, {FAILOVER, "right_failover_ms"}),
+        (
+            (TWO_LEGS, unplug("left_leader"), SEVERAL_WINNERS),
+            True,
+            {FAILOVER, RECOVERY, "left_failover_ms", "left_recovery_ms"},
+        ),
+    ],
+)
+def test_only_a_time_without_its_outage_is_marked(settings, is_zero, marked):
+    task = task_of(*settings, measured=(FAILOVER, RECOVERY))
+    entry = json.loads(json.dumps(SCENARIO_RUNS.encode(run_task(task))))
+    stored = SCENARIO_RUNS.decode(task, entry)
+    assert (stored[FAILOVER] == 0) == is_zero
+    assert {name for name in stored if misses_outage(stored, name)} == marked
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("settings", "lacks", "is_reused"),
+    [
+        ((unplug("leader"),), LEADER_LOST, True),
+        ((unplug("leader"), SEVERAL_WINNERS), LEADER_LOST, True),
+        (("link.loss=0.1",), LEADER_LOST, True),
+        ((unplug("knee"),), LEADER_LOST, False),
+        ((), EVIDENCE, True),
+        ((unplug("leader"),), EVIDENCE, False),
+    ],
+)
+def test_a_row_of_an_earlier_release_is_repeated_only_if_its_mark_is_unknown(
+    settings, lacks, is_reused
+):
+    task = task_of(RING, *settings)
+    entry = SCENARIO_RUNS.encode(run_task(task))
+    entry[EVIDENCE].pop(LEADER_LOST, None)
+    entry.pop(lacks, None)
+    assert SCENARIO_RUNS.decode(task._replace(measured=("energy_j",)), entry)
+    if is_reused:
+        assert SCENARIO_RUNS.decode(task, entry)[FAILOVER] == entry[FAILOVER]
+    else:
+        with pytest.raises(KeyError):
+            SCENARIO_RUNS.decode(task, entry)
+
+
+@pytest.mark.parametrize("measure", OUTAGE_DOUBTS)
+def test_the_order_of_candidates(measure):
+    def run(value, **facts):
+        return row(value, measure=measure, **facts)
+
+    nothing = run(None if measure.endswith(RECOVERY) else 0.0, missed=True)
+    ordered = [
+        [run(0.0), run(0.0)],
+        [run(500.0), run(500.0)],
+        [run(10.0), run(10.0, missed=True)],
+        [run(20.0, missed=True), run(20.0, missed=True)],
+        [run(5.0), run(5.0, ending="fell")],
+        [nothing, nothing],
+        [{"ending": "failed", "failure": "invalid"}] * 2,
+    ]
+    ranks = [rank(runs, measure) for runs in ordered]
+    assert ranks == sorted(set(ranks))
+
+
+def test_seeds_without_an_outage_do_not_improve_a_rank():
+    nothing = row(0.0, missed=True)
+    slower, faster = [row(90.0), nothing, nothing], [row(80.0), row(80.0), nothing]
+    assert rank([row(900.0)] * 3, FAILOVER) < rank(faster, FAILOVER) < rank(slower, FAILOVER)
+
+
+def search(row_at, vary, candidates, measure=FAILOVER):
+    """Return the best value of `x`, its cost, and all values that the search tried."""
+    tried = []
+
+    def run_all(points):
+        values = [float(point["x"]) for point in points]
+        tried.extend(values)
+        return [*map(row_at, values)]
+
+    ranges = search_ranges([parse_vary(vary)])
+    point, least = minimise(measure, ranges, run_all, candidates=candidates, seed=1)
+    return float(point["x"]), least, tried
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(10))
+def test_the_best_candidate_has_the_shortest_time_of_those_with_an_outage(seed):
+    draw = random.Random(seed)
+    times = [draw.choice([None, draw.uniform(1, 300)]) for _ in range(12)]
+    best, least, tried = search(
+        lambda x: row(times[int(x)] or 0.0, missed=times[int(x)] is None), "x=0:11:1", 40
+    )
+    assert least == times[int(best)] == min(filter(None, (times[int(x)] for x in tried)))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("measure", "missed"), [("energy_j", True), (FAILOVER, False), (FAILOVER, True)]
+)
+def test_a_search_among_equally_ranked_candidates_is_that_of_scipy(measure, missed):
+    def time_ms(x):
+        return 5.0 + 900.0 * (x - 0.3) ** 2
+
+    expected = differential_evolution(
+        lambda member: time_ms(member[0]),
+        [(0.0, 1.0)],
+        init=LatinHypercube(1, rng=1).random(5),
+        rng=1,
+        polish=False,
+        updating="deferred",
+    )
+    _, least, tried = search(
+        lambda x: row(time_ms(x), missed=missed) | {"energy_j": time_ms(x)}, "x=0:1", 200, measure
+    )
+    assert 10 < len(tried) == expected.nfev < 200
+    assert least == pytest.approx(expected.fun, rel=1e-4)  # A point has six significant digits.
+
+
+def test_a_table_marks_the_mean_and_gives_that_of_the_other_seeds():
+    rows = [row(90.0), row(120.0), row(0.0, missed=True), row(45.0, x=2)]
+    text = rendered(rows, FAILOVER, "ended_s")
+    assert "70‡" in text
+    assert "others: 105" in text
+    assert text.count("‡") == 3  # The value, its count and the legend.
+    assert "‡" not in rendered(rows, "ended_s")
+    assert "-‡" in rendered([row(None, missed=True, measure=RECOVERY)], RECOVERY)
+    marked, plain = grouped(rows, ["x"], [FAILOVER])
+    assert (marked.no_outage, plain.no_outage) == ({FAILOVER: (1, 105.0)}, {})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("sampled", [False, True])
+def test_a_figure_marks_the_point(sampled):
+    rows = [row(90.0), row(0.0, missed=True, x=2)]
+    figure = study_drawing(rows, ["x"], [FAILOVER], sampled=sampled)
+    assert [(text.get_text(), text.xy) for text in figure.axes[0].texts] == [("‡", (2.0, 0.0))]
+    assert figure.get_supxlabel().startswith("‡")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("options", "delays", "has_note"),
+    [
+        (("--vary=link.delay_ms=0:2:1",), {0, 1}, False),
+        (("--vary=link.delay_ms=2:3:1",), {2, 3}, True),
+        (("--vary=link.delay_ms=0:1:1", "--set=event=[]"), {0, 1}, True),
+        # Only the candidate without an outage meets this, which keeps the exit code at 0.
+        (("--vary=link.delay_ms=0:2:1", "--require=agreed < 0.5"), None, False),
+    ],
+)
+def test_an_optimisation_prefers_a_candidate_that_lost_its_leader(
+    tmp_path, options, delays, has_note
+):
+    settings = (f"--set={setting}" for setting in (*SETTINGS, RING, unplug("leader")))
+    common = f"--optimise={FAILOVER}", "--workers=1", f"--out={tmp_path / 'out'}"
+    result = decmesh("study", "paper", *settings, *common, *options)
+    assert result.returncode == 0
+    assert ("Note:" in result.stdout) == has_note
+    best = tmp_path / "out" / "best.toml"
+    if delays is None:
+        assert "No solution" in result.stdout
+        assert not best.exists()
+    else:
+        assert tomllib.loads(best.read_text())["link"][0]["delay_ms"] in delays
