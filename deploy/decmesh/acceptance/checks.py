@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from decmesh.acceptance.results import Check
-from decmesh.acceptance.runs import FAULTS
+from decmesh.acceptance.runs import FAULTS, OVERRUNS
 from decmesh.acceptance.specification import Specification
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.metrics.judging.judgement import Status, status_for
@@ -72,18 +72,19 @@ def late_failure_check(spec: Specification, claim: ClaimResult, failure: Finding
 
 
 def _extent(spec: Specification, result: JudgedRun) -> str:
-    run, faults = spec.scenario.run, result.numbers[FAULTS]
+    run, nouns = spec.scenario.run, {FAULTS: "fault", OVERRUNS: "overrun"}
+    tested = [counted(count, noun) for key, noun in nouns.items() if (count := result.numbers[key])]
     follow_up_s = result.follow_up.simulated_s if result.follow_up else 0.0
     text = f"1 run of {duration(seconds(run.ticks, run.tick_s))}"
     text += " in processes" if spec.has_programs else ""
-    text += f" with {counted(faults, 'fault')}" if faults else ""
+    text += f" with {' and '.join(tested)}" if tested else ""
     text += f", followed up for {duration(follow_up_s)}" if follow_up_s else ""
     parts = (
         text,
         election_text(result.failed_elections, result.elections),
         election_remedy(spec.scenario, after_fault=True) if result.failed_elections else "",
         f"allowed: {', '.join(sorted(spec.allow))}" if spec.allow else "",
-        "" if faults or spec.search else "no fault was tested",
+        "" if tested or spec.search else "no fault was tested",
     )
     return "; ".join(filter(None, parts))
 

@@ -11,6 +11,7 @@ from decmesh.evaluation.policy import Policy
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.failsafe import advises_rules
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.user_code.program_folders import has_programs
 from decmesh.sweep.runner import journal_key
 from decmesh.work_count import TickMeter, metered
@@ -20,6 +21,8 @@ from protocol.version import RELEASE
 
 FAULTS, ADVISES_RULES = "faults", "advises_rules"
 """The number of faults that had an effect, and whether newer rules handle one of them better."""
+OVERRUNS = "listed_overruns"
+"""The number of the scenario's overruns that happened. They are no injected faults."""
 
 
 class OwnRun(NamedTuple):
@@ -48,7 +51,8 @@ class OwnRun(NamedTuple):
 
         No journal knows all the files that a JSON program reads.
         """
-        return isinstance(stored.numbers.get(FAULTS), int) and not has_programs(self.scenario)
+        has_counts = all(isinstance(stored.numbers.get(key), int) for key in (FAULTS, OVERRUNS))
+        return has_counts and not has_programs(self.scenario)
 
 
 def own_numbers(analysis: RunAnalysis) -> Numbers:
@@ -56,4 +60,15 @@ def own_numbers(analysis: RunAnalysis) -> Numbers:
     return {
         FAULTS: sum(not fault.without_effect for fault in analysis.ledger.applied),
         ADVISES_RULES: advises_rules(analysis.trajectory),
+        OVERRUNS: _listed_overruns(analysis.trajectory),
     }
+
+
+def _listed_overruns(run: Trajectory) -> int:
+    """Count the listed overruns in whose tick the run went on and the board was present."""
+    return sum(
+        bool(run.state[tick - run.start_tick, index])
+        for index, board in enumerate(run.scenario.boards)
+        for tick in board.clock.overrun_ticks
+        if run.start_tick <= tick < run.end_tick
+    )

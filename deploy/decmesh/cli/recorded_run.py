@@ -160,11 +160,12 @@ def _outcome(
 
 def _print_notes(scenario: Scenario, folder: Path, *, twin: bool) -> None:
     from decmesh.metrics.injected.lost_events import unfinished_fault_notes
+    from decmesh.scenario.overruns import late_overrun_notes
     from decmesh.scenario.requirements import requirement_notes
 
     size = expected_size(scenario, twin=twin)
     notes = [*stimulus_notes(scenario), *unfinished_fault_notes(scenario)]
-    notes += requirement_notes(scenario.requirements)
+    notes += [*late_overrun_notes(scenario), *requirement_notes(scenario.requirements)]
     for line in (*size_notes(size), *space_warnings(size, folder), *notes):
         log(line)
 

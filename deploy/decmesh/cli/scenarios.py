@@ -223,12 +223,14 @@ def _print_report(
     from decmesh.launch.native.choice import choose_loop
     from decmesh.metrics.injected.lost_events import event_warnings
     from decmesh.scenario.bus_forecast import bus_forecast
+    from decmesh.scenario.overruns import late_overrun_notes
     from decmesh.scenario.requirements import requirement_notes
     from decmesh.stability import bus, redundancy_text, silences, stability, stability_text
 
     warnings = [*_host_warnings(scenario), *_file_warnings(name, settings)]
     backends, tick_loop, size = _backends(scenario), choose_loop(scenario), expected_size(scenario)
     warnings += [*space_warnings(size, RUNS), *stimulus_notes(scenario), *event_warnings(scenario)]
+    warnings += late_overrun_notes(scenario)
     warnings += [*firmware_notes(scenario), *requirement_notes(scenario.requirements)]
     robot, forecast = fixed_robot(bus.without_bus(analysis.robot)), bus_forecast(scenario)
     loop, scope = analysis.result, stability_text.scope_note(scenario, analysis.legs)

@@ -272,6 +272,7 @@ def _edited_scenario(
     from decmesh.scenario.messages.replaced_lists import replaced_list_notes
     from decmesh.scenario.messages.stimulus_notes import stimulus_notes
     from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
+    from decmesh.scenario.overruns import late_overrun_notes
     from decmesh.scenario.reading import read_scenario
     from decmesh.scenario.requirements import requirement_notes
     from decmesh.scenario.specification import specification_notes
@@ -284,6 +285,7 @@ def _edited_scenario(
     notes = (*replaced_list_notes(name, settings), *stimulus_notes(scenario))
     for note in (
         *notes,
+        *late_overrun_notes(scenario),
         *requirement_notes(scenario.requirements),
         *unused_key_notes(source.tree, IN_PROCESS),
         *specification_notes(source.tree),

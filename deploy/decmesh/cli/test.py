@@ -111,6 +111,7 @@ def _specification(name: str, settings: Sequence[str]) -> "Specification":
     from decmesh.scenario.messages.replaced_lists import replaced_list_notes
     from decmesh.scenario.messages.stimulus_notes import stimulus_notes
     from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
+    from decmesh.scenario.overruns import late_overrun_notes
     from decmesh.scenario.reading import read_scenario
     from decmesh.scenario.requirements import requirement_notes
 
@@ -118,7 +119,8 @@ def _specification(name: str, settings: Sequence[str]) -> "Specification":
     scenario = load(name, list(settings), lambda _source: False)
     notes = (*replaced_list_notes(name, settings), *stimulus_notes(scenario))
     unchecked = unchecked_fault_notes(scenario, ((e.tick, e.command) for e in scenario.events))
-    for note in (*notes, *requirement_notes(scenario.requirements), *unchecked):
+    late = late_overrun_notes(scenario)
+    for note in (*notes, *late, *requirement_notes(scenario.requirements), *unchecked):
         log(note)
     source = read_scenario(name)
     resolved(source, settings, lambda _source: False)  # Applies the settings to the tables.
