@@ -14,6 +14,8 @@ Each failed election is attributed to the faults of the first group that has one
 6. A crashed or unresponsive board, or a silent link, during the election or the one before.
 7. In realtime, a deadline that a board missed during the election, or a gap in the plant's
    observations that left a board without readings.
+8. In lockstep, a slow clock that made a member late during the election, if the rounds suffice
+   otherwise. It is no injected fault, so the failure remains unprovoked.
 
 Pushes and duplicated frames are never named. Faults of one group can share an election.
 
@@ -24,7 +26,6 @@ board. It failed only by the definition of agreement, which the rule can replace
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
-from itertools import groupby
 from math import inf, sqrt
 from operator import attrgetter, ne
 from typing import NamedTuple
@@ -50,11 +51,13 @@ from decmesh.recording.estimate_agreement import ESTIMATE_ADVICE
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.bus_forecast import BusForecast
+from decmesh.scenario.overruns import overrun_series
 from decmesh.stability.election_network import epoch_timing, loss_rate
 from decmesh.stability.rounds import election_remedy, has_built_in_rounds
 from decmesh.tabular.column_statistics import matching_spans
 from decmesh.tabular.columns import Flags, Integers, blocks
 from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS
+from protocol.robot.clocks import Clock
 from protocol.robot.events import PERFECT, Admission, BoardFault, LinkCommand, LinkParameters
 from protocol.robot.link_traces import LinkTraces
 from protocol.robot.network import diameter, routes_from, without_links
@@ -146,6 +149,8 @@ def election_failures(
     is_unprovoked = is_misconfigured or bool(failed.unexplained.any())
     failed.attribute_to_misses(times)
     is_due_to_misses = is_unprovoked and not (is_misconfigured or failed.unexplained.any())
+    if not fix and scenario.realtime is None:
+        failed.attribute_to_slow_clocks(boards or range(len(run.joints)))
 
     if scenario.spare_links and (down or absences):
         fix = election_remedy(_with_recorded_links(run), after_fault=True)
@@ -230,6 +235,25 @@ class _FailedElections:
             self.attribute([misses], only=_missed_deadlines(self._run, times, self._first_tick))
             gaps = _Suspect(Fault(0, self._run.end_tick, "gaps in the plant's observations"))
             self.attribute([gaps], only=_lacked_observations(self._run, times, self._first_tick))
+
+    def attribute_to_slow_clocks(self, boards: Sequence[int]) -> None:
+        """Attribute the unexplained elections in which a slow clock made a member late.
+
+        `boards` are the indices in the whole robot, on which the phase of each clock depends.
+        A slow clock only makes the readings of step firmware older.
+        """
+        run, unexplained = self._run, self.unexplained.copy()
+        for own, (index, board) in enumerate(zip(boards, run.scenario.boards, strict=True)):
+            if board.clock.skew_ppm >= 0.0 or board.step is not None:
+                continue
+            spec = replace(board.clock, overrun_ticks=())
+            clock = Clock(spec, seed=run.scenario.run.seed, board=index, tick_s=run.tick_s)
+            hit = unexplained & self._members[:, own]
+            for row in np.flatnonzero(hit):
+                ticks = range(self._first_tick[row], self._latch_tick[row] + 1)
+                hit[row] = any(map(clock.late, ticks))
+            name = f"the slow clock of {board.joint} (skew_ppm = {spec.skew_ppm:g})"
+            self.attribute([_Suspect(Fault(0, run.end_tick, name))], among=hit)
 
     def lack_a_route(self, cuts: Iterable[_Suspect]) -> Flags | None:
         """Mark the elections whose faults no spare link bridged; None without spare links."""
@@ -390,10 +414,8 @@ def _sensor_faults(run: Trajectory) -> Iterator[_Suspect]:
 def _listed_overruns(scenario: Scenario) -> Iterator[_Suspect]:
     """Yield each series of consecutive overruns that the scenario injects."""
     for board in scenario.boards:
-        numbered = enumerate(sorted(set(board.clock.overrun_ticks)))
-        for _, series in groupby(numbered, key=lambda entry: entry[1] - entry[0]):
-            ticks = [tick for _, tick in series]
-            fault = Fault(ticks[0], ticks[-1] + 1, f"the overrun of {board.joint}")
+        for ticks in overrun_series(board.clock):
+            fault = Fault(ticks.start, ticks.stop, f"the overrun of {board.joint}")
             yield _Suspect(fault, effect_ticks=1)
 
 

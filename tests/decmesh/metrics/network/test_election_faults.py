@@ -185,3 +185,34 @@ def test_crashed_step_firmware_is_named(tmp_path, board, joint):
     source.write_text(source.read_text().replace("/* Act:", f"{crash} /* Act:"))
     message = warning(tmp_path / "robot.toml", **{"run.duration_s": 0.4})
     assert message.endswith(f"caused by the failed firmware of {joint} (from 0.1 s)")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(6))
+def test_a_slow_clock_is_named_for_the_elections_that_fail_only_with_it(seed):
+    settings = {"run.seed": seed, "run.duration_s": 5, "election.period_s": 0.01}
+    slow = {"board.knee.clock.skew_ppm": -9100, "board.hip.clock.skew_ppm": -1}
+    assert warning(**settings) is None
+    assert warning(**settings, **slow).endswith(
+        "; caused by the slow clock of knee (skew_ppm = -9100)"
+    )
+
+
+@pytest.mark.slow
+def test_a_slow_clock_is_named_on_the_second_leg():
+    pytest.importorskip("mujoco")
+    settings = {"event": [], "election.period_s": 0.01, "election.rounds": 2}
+    message = warning("biped", **settings, **{"body.board.right_knee.clock.skew_ppm": -9100})
+    assert message.endswith("caused by the slow clock of right_knee (skew_ppm = -9100)")
+
+
+def test_a_slow_clock_does_not_excuse_a_faulty_rule():
+    class AllWin:
+        def __init__(self, config):
+            self.board = config.index
+
+        def vote(self, now):
+            return decmesh.Vote(decmesh.Candidate(now.urgency, self.board), enabled=True)
+
+    settings = {"election": AllWin, "run.duration_s": 0.3, "board.knee.clock.skew_ppm": -1}
+    assert warning(**settings).endswith("the cause is unknown, check the custom election")
