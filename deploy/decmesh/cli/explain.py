@@ -51,7 +51,8 @@ def explain(
     """Find the events that make a run fail.
 
     The run is repeated with events left out and shortened, and the smallest
-    failing scenario is saved. Exit code 1: the failure does not repeat. A
+    failing scenario is saved. Overruns, clock errors, sensor offsets and
+    biases are left out too. Exit code 1: the failure does not repeat. A
     recording's custom code is executed only with --controllers.
 
     Example: decmesh explain runs/storm-20260101-120000
@@ -191,6 +192,7 @@ def _search(failed: "FailedRun", outcome: "Outcome", runs: int) -> "CauseSearch"
             free_finished_runs()
             return failed.repeat(selection)
 
-        search = CauseSearch(failed.factors.all, outcome.failures[0], repeat, runs)
+        factors = failed.factors
+        search = CauseSearch(factors.events, outcome.failures[0], repeat, runs, factors.errors)
         search.run()
     return search

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from decmesh.scenario.load import load
 from tests.commands import decmesh
 
 pytestmark = pytest.mark.slow
@@ -89,3 +90,26 @@ def test_the_saved_scenario_finds_the_firmware_of_a_recording(tmp_path: Path) ->
     decmesh("explain", "run", "--controllers", "code", cwd=tmp_path)
     assert '"../code' in (tmp_path / "run/explained.toml").read_text()
     assert decmesh("run", "explained.toml", "--twin", cwd=tmp_path / "run").returncode == 24
+
+
+def test_a_stall_is_named_and_shortened(tmp_path: Path) -> None:
+    stall = [tick / 1000 for tick in range(20, 120)]
+    text = f"{SHORT}board.knee.clock.overrun_at_s = {stall}\nboard.hip.clock.skew_ppm = 20"
+    result = json.loads(_explain(tmp_path, text, "--json"))
+    (cause,) = result["causes"]
+    (error,) = (result["hardware_errors"][index] for index in cause["hardware_errors"])
+    assert (result["events"], cause["events"]) == ([], [])
+    assert error["name"] == "the overrun of knee at 0.02 s"
+    assert error["table"] == {"joint": "knee", "clock": {"overrun_at_s": stall}}
+    _, knee, hip = load(str(tmp_path / result["file"])).boards
+    ticks = round(1e3 * cause["error_durations_s"][0])
+    assert ticks < len(stall)
+    assert (knee.clock.overrun_ticks, hip.clock.skew_ppm) == (tuple(range(20, 20 + ticks)), 0.0)
+
+
+def test_a_slow_clock_is_the_cause_of_a_recorded_failure(tmp_path: Path) -> None:
+    (tmp_path / "a.toml").write_text('extends = "paper"\nboard.knee.clock.skew_ppm = -9100')
+    decmesh("run", "a.toml", "--twin", "--strict", "--out", "run", cwd=tmp_path)
+    text = decmesh("explain", "run", cwd=tmp_path).stdout
+    assert "The clock skew of -9100 ppm on knee alone makes it fail" in text
+    assert "without any event" not in text.lower()

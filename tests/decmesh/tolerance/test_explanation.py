@@ -59,7 +59,7 @@ def test_many_events_are_shrunk_within_the_runs() -> None:
 
     search = _search(500, fails)
     assert [cause.shortest for cause in search.causes] == [((77, 141),), ((3, 1), (400, 1))]
-    assert search.longest_passed(search.smallest[0]) == (77, 140)
+    assert search.longest_passed(search.causes[0]) == (77, 140)
     assert (search.complete, search.exhaustive) == (True, False)
     short = _search(500, fails, runs=5)
     assert (len(short.outcomes), short.complete, short.causes[0].minimal) == (5, False, False)
@@ -120,3 +120,39 @@ def test_a_recording_gives_one_factor_per_fault(tmp_path: Path, injected: int) -
     outcome = run.repeat(run.factors.all)
     assert outcome is not None
     assert outcome.state_sha256 == analysis.trajectory.state_sha256
+
+
+@pytest.mark.parametrize("seed", range(60))
+def test_the_smallest_run_has_exactly_the_needed_hardware_errors(seed: int) -> None:
+    random = Random(seed)
+    events = tuple(Factor(number, 200) for number in range(random.randrange(9)))
+    errors = tuple(Factor(number, 0) for number in range(10, 11 + random.randrange(15)))
+    needed = _numbers((*random.choices(events + errors, k=2), *events[: seed % 2]))
+
+    def run(selection: Selection) -> Outcome:
+        fails = needed <= _numbers(selection)
+        return Outcome(Status.FAIL, (FALL,)) if fails else Outcome(Status.PASS)
+
+    search = CauseSearch(events, FALL, run, 200, errors)
+    search.run()
+    assert search.complete
+    assert [_numbers(cause.factors) for cause in search.causes] == [needed]
+    assert _numbers(search.smallest) == needed
+
+
+def test_hardware_errors_that_only_shift_a_limit_change_no_cause() -> None:
+    def fails(selection: Selection) -> bool:
+        return dict(selection).get(1, 0) > (140 if 20 in dict(selection) else 145)
+
+    def run(selection: Selection) -> Outcome:
+        return Outcome(Status.FAIL, (FALL,)) if fails(selection) else Outcome(Status.PASS)
+
+    errors = tuple(Factor(number, 0) for number in range(10, 40))
+    plain = _search(3, lambda selection: fails(selection + errors))
+    search = CauseSearch(plain.factors, FALL, run, 200, errors)
+    search.run()
+    assert [cause.shortest for cause in search.causes] == [((1, 141),)] == [plain.smallest]
+    assert search.longest_passed(search.causes[0]) == (1, 140)
+    assert (_numbers(search.smallest), fails(search.smallest)) == ({1}, True)
+    assert search.exhaustive
+    assert len(search.outcomes) <= len(plain.outcomes) + 5

@@ -1,10 +1,11 @@
-"""The events and constant link faults of a scenario, as factors that a run can leave out.
+"""The events, constant link faults and hardware errors of a scenario, which a run can leave out.
 
 A table that ends a fault, such as a heal or a plug, is no factor. It stays as long as a fault that
 it ends, because leaving it out alone would make the scenario harder than the one to explain.
 """
 
 from collections.abc import Iterator, Sequence
+from itertools import filterfalse
 from typing import NamedTuple
 
 from decmesh.metrics.judging.durations import lasting_end
@@ -12,6 +13,7 @@ from decmesh.scenario.inverse_events import pairs_of
 from decmesh.scenario.schema.event_tables import LinkFaultTable, PushTable
 from decmesh.scenario.schema.units import Table, duration
 from decmesh.scenario.traces.replays import OPTIONS
+from decmesh.tolerance.explanation.hardware_errors import HardwareError, HardwareErrors, Kept
 from protocol.robot.leader_events import role_names
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensor_stack import affected_sensors
@@ -24,10 +26,10 @@ Part = tuple[object, ...]
 
 
 class Factor(NamedTuple):
-    """An event or a constant link fault, in one run."""
+    """An event, a constant link fault or a hardware error, in one run."""
 
     number: int
-    """The position of its table."""
+    """The position of its table. The hardware errors follow the last table."""
     ticks: int
     """Its duration; 0 if it cannot be shortened. A permanent fault lasts through the follow-up."""
 
@@ -36,7 +38,7 @@ Selection = tuple[Factor, ...]
 
 
 class Factors:
-    """The `[[link]]` and `[[event]]` tables of a valid scenario."""
+    """The `[[link]]` and `[[event]]` tables of a valid scenario, and its hardware errors."""
 
     def __init__(self, tree: Table, scenario: Scenario) -> None:
         self._scenario, self.tick_s = scenario, scenario.run.tick_s
@@ -46,13 +48,29 @@ class Factors:
         self._repair_ticks: dict[int, int] = {}
         """For the factors that such tables end wholly, the tick of the last."""
         self._assign_repairs()
-        self.all: Selection = tuple(Factor(i, self._ticks(i)) for i in self._repairs)
-        """In the order of their start."""
+        self.events: Selection = tuple(Factor(i, self._ticks(i)) for i in self._repairs)
+        """With the constant link faults, in the order of their start."""
+        self.hardware = HardwareErrors(scenario)
+        self.errors: Selection = tuple(
+            Factor(number, len(error.ticks) if len(error.ticks) > 1 else 0)
+            for number, error in enumerate(self.hardware.all, start=len(self._tables))
+        )
+        self.all = self.events + self.errors
+
+    def error(self, factor: Factor) -> HardwareError | None:
+        """Return the hardware error that a factor stands for; None for an event."""
+        index = factor.number - len(self._tables)
+        return self.hardware.all[index] if index >= 0 else None
+
+    def kept_errors(self, selection: Sequence[Factor]) -> Kept:
+        """Return the hardware errors among some factors."""
+        errors = filter(self.error, selection)
+        return {number - len(self._tables): max(ticks, 1) for number, ticks in errors}
 
     def tables(self, selection: Sequence[Factor]) -> Table:
         """Return the keys `link` and `event` of a scenario that has only these factors."""
         kept = {}
-        for number, ticks in selection:
+        for number, ticks in filterfalse(self.error, selection):
             kept[number], repairs = self._tables[number], self._repairs[number]
             if ticks != self._ticks(number):
                 kept[number] = kept[number] | {"duration_s": duration(ticks, self.tick_s)}
@@ -66,11 +84,12 @@ class Factors:
 
     def table(self, factor: Factor) -> Table:
         """Return the table of a factor as the scenario has it."""
-        return self._tables[factor.number]
+        error = self.error(factor)
+        return self.hardware.table(error) if error else self._tables[factor.number]
 
     def duration_s(self, factor: Factor) -> float | None:
         """Return how long a factor lasts; None if it is permanent or has no duration."""
-        is_permanent = factor.ticks == self._lasting_ticks(factor.number)
+        is_permanent = not self.error(factor) and factor.ticks == self._lasting_ticks(factor.number)
         return None if is_permanent or not factor.ticks else duration(factor.ticks, self.tick_s)
 
     def _start(self, number: int) -> int:

@@ -1,4 +1,4 @@
-"""The run to explain, from a scenario file or a recording, and its repeats with fewer events."""
+"""The run to explain, from a scenario file or a recording, and its repeats with fewer factors."""
 
 import os
 from collections.abc import Callable
@@ -59,7 +59,7 @@ _EVENTS: TypeAdapter[list[AnyEvent]] = TypeAdapter(list[AnyEvent], config={"defe
 
 @dataclass
 class FailedRun:
-    """A scenario whose `link` and `event` tables can be left out."""
+    """A scenario whose `link` and `event` tables and hardware errors can be left out."""
 
     scenario: Scenario
     tree: Table
@@ -72,14 +72,14 @@ class FailedRun:
 
     @cached_property
     def factors(self) -> Factors:
-        """The events and constant link faults."""
+        """The events, constant link faults and hardware errors."""
         return Factors(self.tree, self.scenario)
 
     def repeat(self, selection: Selection) -> Outcome | None:
         """Simulate and judge a run with these factors; None if one of them needs another."""
         if selection not in self._outcomes:
             try:
-                scenario = self.resolve(self.tree | self.factors.tables(selection))
+                scenario = self._scenario_with(selection)
             except (ScenarioError, ValueError):
                 return None
             self._outcomes[selection] = self._isolated(scenario)
@@ -116,13 +116,14 @@ class FailedRun:
         """Return the scenario file with these factors, to be saved in `folder`."""
         tables = self.factors.tables(selection)
         tree = self.tree | {key: value for key, value in tables.items() if key in self.tree}
+        hardware, kept = self.factors.hardware, self.factors.kept_errors(selection)
         if self.file is None:
-            if isinstance(self.custom, RecordedParts) and self.scenario.has_step_boards:
-                tree |= _located_boards(self.scenario, self.custom, folder)
+            tree |= _board_tables(hardware.in_scenario(self.scenario, kept), self.custom, folder)
             if has_programs(self.scenario):
                 tree = with_relative_folders(tree, {}, folder, ())
             return toml({key: value for key, value in tree.items() if value})
-        return scenario_text(without_claims(tree), self.file, folder)
+        tree = without_claims(hardware.in_tables(tree, kept))
+        return scenario_text(tree, self.file, folder, by_joint=True)
 
     def python_path(self, folder: Path) -> str:
         """Return the `PYTHONPATH` with which a file in `folder` finds a recording's classes."""
@@ -132,6 +133,13 @@ class FailedRun:
         needed = {self.custom.import_folder(n) for n in named if not isinstance(n, NamedProgram)}
         searched = {path.resolve() for path in (SHIPPED, folder, Path.cwd())}
         return os.pathsep.join(os.path.relpath(path) for path in sorted(needed - searched))
+
+    def _scenario_with(self, selection: Selection) -> Scenario:
+        hardware, kept = self.factors.hardware, self.factors.kept_errors(selection)
+        tree = self.tree | self.factors.tables(selection)
+        if self.file is None:  # Only the events of a recording are resolved again.
+            return hardware.in_scenario(self.resolve(tree), kept)
+        return self.resolve(hardware.in_tables(tree, kept))
 
     def _isolated(self, scenario: Scenario) -> Outcome:
         if is_built_in(scenario):
@@ -199,16 +207,24 @@ def permitted_parts(head: Spool, controllers: Path | None) -> CustomParts:
     return custom
 
 
-def _located_boards(scenario: Scenario, custom: RecordedParts, folder: Path) -> Table:
-    """Return the board tables with the paths of their firmware as seen from `folder`."""
+def _board_tables(scenario: Scenario, custom: CustomParts, folder: Path) -> Table:
+    """Return the board tables of a recording, for a file in `folder`."""
+    if isinstance(custom, RecordedParts):
+        scenario = custom.with_program_paths(scenario)
+        if scenario.has_step_boards:
+            scenario = _with_firmware_paths(scenario, custom, folder)
+    tables = scenario_tables(scenario)
+    return {key: tables[key] for key in ("board", "body") if key in tables}
+
+
+def _with_firmware_paths(scenario: Scenario, custom: RecordedParts, folder: Path) -> Scenario:
+    """Return a scenario with the paths of its step firmware as seen from `folder`."""
     paths = {
         board.joint: os.path.relpath(custom.firmware_file(step.sha256).resolve(), folder.resolve())
         for board in scenario.boards
         if (step := board.step) is not None
     }
-    located = replace(scenario, rig=replace(scenario.rig, firmware=paths))
-    tables = scenario_tables(located)
-    return {key: tables[key] for key in ("board", "body") if key in tables}
+    return replace(scenario, rig=replace(scenario.rig, firmware=paths))
 
 
 def _has_own_image(board: BoardSettings) -> bool:

@@ -4,6 +4,10 @@ A cause is a set of factors that gives the failure without the others, and from 
 dropped. Failure is not monotonic: one push can undo another. Only a search of all subsets can
 therefore show that a factor is part of no cause. With too many factors for that, the shrinker finds
 one cause, then one among the remaining factors, and so on.
+
+Hardware errors are searched like events only if they give the failure without any event. Otherwise
+they are the *background* of every run, so that the result describes the robot as it is. One more
+run per cause then shows whether it needs any of them, and those that it needs become part of it.
 """
 
 from collections.abc import Callable
@@ -29,6 +33,8 @@ class Cause:
     """The same factors, shortened as far as they still give it."""
     minimal: bool = True
     """False if the runs were spent before each factor was shown to be needed."""
+    background: Selection = ()
+    """The hardware errors that its runs have besides its factors."""
 
 
 class CauseSearch:
@@ -40,9 +46,13 @@ class CauseSearch:
         failure: Failure,
         run: Callable[[Selection], Outcome | None],
         runs: int,
+        errors: Selection = (),
     ) -> None:
-        """All `factors` together give the failure. `run` returns None for an invalid scenario."""
-        self.factors, self.failure = factors, failure
+        """All `factors` and hardware `errors` together give the failure.
+
+        `run` returns None for an invalid scenario.
+        """
+        self.factors, self.background, self.failure = factors, errors, failure
         self._run, self._runs = run, runs
         self.outcomes: dict[Selection, Outcome | None] = {}
         self.causes: list[Cause] = []
@@ -50,6 +60,7 @@ class CauseSearch:
         """Whether there is no further cause."""
         self.complete = False
         """Whether the search ended within its runs."""
+        self._without_background: Selection | None = None
 
     @property
     def others(self) -> Selection:
@@ -60,51 +71,78 @@ class CauseSearch:
     @property
     def smallest(self) -> Selection:
         """The fewest factors that are known to give the failure."""
-        return min((cause.shortest for cause in self.causes), key=len, default=self.factors)
+        if self._without_background is not None:
+            return self._without_background
+        cause = self._smallest_cause()
+        return cause.shortest + cause.background
 
-    def longest_passed(self, factor: Factor) -> Factor | None:
-        """Return the longest form of a factor that passed alone, as did all shorter ones tried."""
-        alone = {
-            selection[0]: outcome.status
-            for selection, outcome in self.outcomes.items()
-            if outcome and [each.number for each in selection] == [factor.number]
-        }
+    def longest_passed(self, cause: Cause) -> Factor | None:
+        """Return the longest form of a single factor that passed, as did all shorter ones tried."""
+        alone = {factors[0]: outcome.status for factors, outcome in self._forms(cause).items()}
         return max(takewhile(lambda each: alone[each] is Status.PASS, sorted(alone)), default=None)
 
     def run(self) -> None:
         """Search until the causes are found and shortened, or the runs are spent."""
         with suppress(BudgetSpentError):
-            self._fails(self.factors)
-            if self._fails(()):
+            self._fails(self.factors + self.background)
+            if self._fails(self.background) and not self._fails(()):
+                self.factors, self.background = self.factors + self.background, ()
+            if self._fails(self.background):
                 self.causes, self.exhaustive = [Cause((), ())], True
             elif len(self.factors) <= EXHAUSTIVE_FACTORS_MAX:
                 self._try_all_subsets()
             else:
-                while self._fails(self.others):
-                    self._shrink(self.others)
+                while self._fails(self.others + self.background):
+                    self.causes.append(Cause(self.others, self.others, background=self.background))
+                    self._shrink(self.causes[-1])
+            for cause in self.causes:
+                self._add_needed_errors(cause)
             for cause in self.causes:
                 self._shorten(cause)
             for cause in self.causes:
-                self._look_for_pass(cause.shortest)
+                self._look_for_pass(cause)
+            if (smallest := self._smallest_cause()).background:
+                self._drop_background(smallest)
             self.complete = True
+
+    def _smallest_cause(self) -> Cause:
+        whole = Cause(self.factors, self.factors, background=self.background)
+        return min(self.causes, key=lambda cause: len(cause.factors), default=whole)
+
+    def _forms(self, cause: Cause) -> dict[Selection, Outcome]:
+        """Return the runs of a cause, by its factors with the durations that they had."""
+        count, numbers = len(cause.factors), [factor.number for factor in cause.factors]
+        return {
+            selection[:count]: outcome
+            for selection, outcome in self.outcomes.items()
+            if outcome
+            and selection[count:] == cause.background
+            and [factor.number for factor in selection[:count]] == numbers
+        }
 
     def _try_all_subsets(self) -> None:
         for size in range(1, len(self.factors) + 1):
             for subset in combinations(self.factors, size):
                 is_new = not any(set(cause.factors) <= set(subset) for cause in self.causes)
-                if is_new and self._fails(subset):
-                    self.causes.append(Cause(subset, subset))
+                if is_new and self._fails(subset + self.background):
+                    self.causes.append(Cause(subset, subset, background=self.background))
         self.exhaustive = all(outcome.decided for outcome in self.outcomes.values() if outcome)
 
-    def _shrink(self, factors: Selection) -> None:
-        reduction, count, minimal = Reduction(factors), len(factors), False
+    def _shrink(self, cause: Cause) -> None:
+        reduction, count, minimal = Reduction(cause.factors), len(cause.factors), False
         try:
             while not minimal:
                 previous, count = reduction.events, (count + 1) // 2
-                self._drive(reduction.drop(count))
+                self._drive(reduction.drop(count), cause.background)
                 minimal = count == 1 and reduction.events == previous
         finally:
-            self.causes.append(Cause(reduction.events, reduction.events, minimal))
+            cause.factors = cause.shortest = reduction.events
+            cause.minimal = minimal
+
+    def _add_needed_errors(self, cause: Cause) -> None:
+        if not self._fails(cause.factors):
+            cause.factors, cause.background = cause.factors + cause.background, ()
+            self._shrink(cause)
 
     def _shorten(self, cause: Cause) -> None:
         reduction, previous = Reduction(cause.factors), None
@@ -112,22 +150,35 @@ class CauseSearch:
             while reduction.events != previous:
                 previous = reduction.events
                 for index, factor in enumerate(previous):
-                    self._drive(reduction.reduce(index, factor.ticks, ended_earlier))
+                    candidates = reduction.reduce(index, factor.ticks, ended_earlier)
+                    self._drive(candidates, cause.background)
         finally:
             cause.shortest = reduction.events
 
-    def _look_for_pass(self, factors: Selection) -> None:
+    def _look_for_pass(self, cause: Cause) -> None:
         """Shorten a single factor further, as long as the robot fails in any way."""
-        unperturbed = self.outcomes[()]
+        factors, unperturbed = cause.shortest, self.outcomes[self.background]
         if len(factors) == 1 and unperturbed and not unperturbed.failures:
             candidates = Reduction(factors).reduce(0, factors[0].ticks, ended_earlier)
-            self._drive(candidates, in_any_way=True)
+            self._drive(candidates, cause.background, in_any_way=True)
 
-    def _drive(self, candidates: Candidates[Factor], *, in_any_way: bool = False) -> None:
+    def _drop_background(self, cause: Cause) -> None:
+        """Find the shortest of the failing runs of a cause that also fails without the background.
+
+        The shortest one is within a tick of passing, so even a tiny error can decide it.
+        """
+        failing = [each for each, run in self._forms(cause).items() if self.failure in run.failures]
+        longer = (each for each in failing if _ticks(each) >= _ticks(cause.shortest))
+        self._without_background = next(filter(self._fails, sorted(longer, key=_ticks)), None)
+
+    def _drive(
+        self, candidates: Candidates[Factor], background: Selection, *, in_any_way: bool = False
+    ) -> None:
         with suppress(StopIteration):
             selection = next(candidates)
             while True:
-                selection = candidates.send(self._fails(selection, in_any_way=in_any_way))
+                fails = self._fails(selection + background, in_any_way=in_any_way)
+                selection = candidates.send(fails)
 
     def _fails(self, selection: Selection, *, in_any_way: bool = False) -> bool:
         if selection not in self.outcomes:
@@ -137,6 +188,10 @@ class CauseSearch:
         outcome = self.outcomes[selection]
         failures = outcome.failures if outcome else ()
         return bool(failures) if in_any_way else self.failure in failures
+
+
+def _ticks(selection: Selection) -> int:
+    return sum(factor.ticks for factor in selection)
 
 
 def ended_earlier(factor: Factor, ticks: int) -> Factor:

@@ -1,6 +1,7 @@
 """A repeat with spare links, if a cut is part of a cause."""
 
 from collections.abc import Iterator
+from itertools import filterfalse
 from typing import Any, NamedTuple
 
 from decmesh.metrics.judging.judgement import Status
@@ -34,14 +35,15 @@ class SpareCables(NamedTuple):
 
 def try_spare_cables(failed: FailedRun, search: CauseSearch, runs: int) -> SpareCables | None:
     """Return the spare links that `check` suggests, if one of at most `runs` repeats passes."""
-    causes = [c.factors for c in search.causes if any(_is_cut(failed, f) for f in c.factors)]
+    causes = [cause for cause in search.causes if any(_is_cut(failed, f) for f in cause.factors)]
     if not causes or (suggestion := suggest_spare_links(failed.scenario)) is None:
         return None
     changed = failed.with_spare_links(suggestion)
-    for selection in (search.factors, causes[0])[:runs]:
+    events = tuple(filterfalse(failed.factors.error, causes[0].factors))
+    for selection in (failed.factors.all, events + failed.factors.errors)[:runs]:
         outcome = changed.repeat(selection)
         if outcome is not None and outcome.status is Status.PASS:
-            return SpareCables(suggestion, selection == search.factors)
+            return SpareCables(suggestion, selection == failed.factors.all)
     return None
 
 

@@ -2,22 +2,32 @@
 
 import re
 from collections.abc import Iterator
+from itertools import filterfalse
 from pathlib import Path
 from typing import Any
 
 from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.scenario.schema.units import Table
-from decmesh.tolerance.explanation.factors import LINK_FAULTS, Factors, Selection, link_values
+from decmesh.tolerance.explanation.factors import (
+    LINK_FAULTS,
+    Factor,
+    Factors,
+    Selection,
+    link_values,
+)
 from decmesh.tolerance.explanation.outcome import Outcome
 from decmesh.tolerance.explanation.search import Cause, CauseSearch, ended_earlier
+from protocol.counts import counted
 from protocol.process.streams import one_line
 
 NAMES_MAX, CAUSES_MAX = 6, 6
 """Limits of the text. The JSON has all events and causes."""
+ERRORS = "overruns, clock errors, sensor offsets and biases"
 NO_FAILURE: dict[str, Any] = {
     "failure": None,
     "events": [],
+    "hardware_errors": [],
     "causes": [],
     "exhaustive": False,
     "complete": True,
@@ -42,31 +52,40 @@ class Explanation:
         """Return the lines for a terminal."""
         search = self._search
         if not search.smallest:
-            return [f"The robot {self._fails} without any event or link fault."]
+            return [f"The robot {self._fails} without any event or link fault.", *self._ideal()]
         lines: list[str] = []
         for number, cause in enumerate(search.causes[:CAUSES_MAX]):
             lines += self._cause(cause, "also " if number else "")
         if len(search.causes) > CAUSES_MAX:
             lines.append(f"There are {len(search.causes)} causes in all; --json lists them.")
-        lines += self._others()
+        lines += [*self._others(), *self._ideal()]
         if not search.complete:
             lines.append("The search is unfinished; increase --runs.")
         return [line[0].upper() + line[1:] for line in lines]
 
     def as_json(self) -> dict[str, Any]:
-        """Return the causes and every run. Events are referred to by their index in `events`."""
+        """Return the causes and every run. They refer to events and hardware errors by index."""
         search, factors = self._search, self._factors
-        indices = {factor.number: index for index, factor in enumerate(factors.all)}
+        groups = factors.events, factors.errors
+        indices = {factor.number: index for group in groups for index, factor in enumerate(group)}
 
         def listed(selection: Selection) -> dict[str, Any]:
-            events = [indices[factor.number] for factor in selection]
-            return {"events": events, "durations_s": list(map(factors.duration_s, selection))}
+            events = list(filterfalse(factors.error, selection))
+            errors = list(filter(factors.error, selection))
+            return {
+                "events": [indices[factor.number] for factor in events],
+                "durations_s": list(map(factors.duration_s, events)),
+                "hardware_errors": [indices[factor.number] for factor in errors],
+                "error_durations_s": list(map(factors.duration_s, errors)),
+            }
+
+        def described(group: Selection) -> list[dict[str, Any]]:
+            return [{"name": self._name(each), "table": factors.table(each)} for each in group]
 
         return {
             "failure": {"kind": search.failure.kind, "requirement": search.failure.requirement},
-            "events": [
-                {"name": _name(table), "table": table} for table in map(factors.table, factors.all)
-            ],
+            "events": described(factors.events),
+            "hardware_errors": described(factors.errors),
             "causes": [listed(each.shortest) | {"minimal": each.minimal} for each in search.causes],
             "exhaustive": search.exhaustive,
             "complete": search.complete,
@@ -95,21 +114,24 @@ class Explanation:
             line = f"  If {name} lasts {_time(duration_s)}, the robot {self._fails}."
             shorter = list(cause.shortest)
             shorter[index] = ended_earlier(factor, 1)
-            if outcome := self._search.outcomes.get(tuple(shorter)):
+            if outcome := self._search.outcomes.get((*shorter, *cause.background)):
                 time = _time(duration_s - self._factors.tick_s)
                 line += f" Ended after {time}, {self._result(outcome)}."
             yield line
-            passed = self._search.longest_passed(factor) if is_single else None
+            passed = self._search.longest_passed(cause) if is_single else None
             if passed and passed != shorter[index]:
                 time = _time(passed.ticks * self._factors.tick_s)
                 yield f"  Ended after {time}, the robot passes."
 
     def _others(self) -> Iterator[str]:
         search, others = self._search, self._search.others
-        if not search.causes or (outcome := search.outcomes.get(others)) is None:
+        outcome = search.outcomes.get(others + search.background)
+        if not search.causes or outcome is None:
             return
         result, names = self._result(outcome), self._names(others)
-        if not others:
+        if not others and any(map(self._factors.error, search.factors)):
+            yield f"Without {'it' if len(search.factors) == 1 else 'any of them'}, {result}."
+        elif not others:
             yield f"Without any event or link fault, {result}."
         elif search.exhaustive:
             verb, pronoun = ("does", "that") if len(others) == 1 else ("do", "those")
@@ -117,6 +139,13 @@ class Explanation:
             yield f"{names} {verb} not matter{scope}. With only {pronoun}, {result}."
         else:
             yield f"With only {names}, {result}. Other combinations may fail too."
+
+    def _ideal(self) -> Iterator[str]:
+        search = self._search
+        if search.background and not any(map(self._factors.error, search.smallest)):
+            yield f"It also {self._fails} without its {ERRORS}, so the smallest scenario has none."
+            if all(cause.shortest != search.smallest for cause in search.causes):
+                yield "  Its events are longer than above, as the shortest ones need those errors."
 
     def _result(self, outcome: Outcome) -> str:
         if outcome.status is Status.PASS:
@@ -131,17 +160,23 @@ class Explanation:
         return "the robot falls" if kind == VerdictKind.FALL else f"the robot fails with {kind}"
 
     def _names(self, selection: Selection) -> str:
-        names = [_name(self._factors.table(factor)) for factor in selection[:NAMES_MAX]]
+        names = list(map(self._name, selection[:NAMES_MAX]))
         if len(selection) > NAMES_MAX:
-            names[2:] = [f"{len(selection) - 2:,} other events"]
+            errors = sum(map(bool, map(self._factors.error, selection[2:])))
+            counts = {"other event": len(selection) - 2 - errors, "other hardware error": errors}
+            names[2:] = [counted(count, noun) for noun, count in counts.items() if count]
         return " and ".join(filter(None, [", ".join(names[:-1]), *names[-1:]]))
+
+    def _name(self, factor: Factor) -> str:
+        factors, error = self._factors, self._factors.error(factor)
+        return factors.hardware.name(error) if error else _event_name(factors.table(factor))
 
 
 def _time(time_s: float) -> str:
     return f"{time_s * 1e3:.9g} ms" if time_s < 1.0 else f"{time_s:.9g} s"
 
 
-def _name(table: Table) -> str:
+def _event_name(table: Table) -> str:
     if "do" not in table:
         return f"the {'' if 'trace' in table else 'constant '}{_link_fault(table)}"
     match kind := table["do"]:
