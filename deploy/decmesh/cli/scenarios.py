@@ -221,16 +221,13 @@ def _print_report(
 ) -> None:
     """Print the warnings, board backends and stability of a valid scenario."""
     from decmesh.launch.native.choice import choose_loop
-    from decmesh.metrics.injected.lost_events import event_warnings
     from decmesh.scenario.bus_forecast import bus_forecast
-    from decmesh.scenario.overruns import late_overrun_notes
     from decmesh.scenario.requirements import requirement_notes
     from decmesh.stability import bus, redundancy_text, silences, stability, stability_text
 
     warnings = [*_host_warnings(scenario), *_file_warnings(name, settings)]
     backends, tick_loop, size = _backends(scenario), choose_loop(scenario), expected_size(scenario)
-    warnings += [*space_warnings(size, RUNS), *stimulus_notes(scenario), *event_warnings(scenario)]
-    warnings += late_overrun_notes(scenario)
+    warnings += [*space_warnings(size, RUNS), *stimulus_notes(scenario), *_lost_warnings(scenario)]
     warnings += [*firmware_notes(scenario), *requirement_notes(scenario.requirements)]
     robot, forecast = fixed_robot(bus.without_bus(analysis.robot)), bus_forecast(scenario)
     loop, scope = analysis.result, stability_text.scope_note(scenario, analysis.legs)
@@ -272,6 +269,14 @@ def _print_report(
     ):
         out.print(line, markup=False, highlight=False, soft_wrap=True)
     _print_stability(scenario, robot, loop)
+
+
+def _lost_warnings(scenario: Scenario) -> list[str]:
+    """Return the warnings on events and overruns that a run will not contain."""
+    from decmesh.metrics.injected.lost_events import event_warnings
+    from decmesh.scenario.overruns import late_overrun_notes
+
+    return [*event_warnings(scenario), *late_overrun_notes(scenario)]
 
 
 def _file_warnings(name: str, settings: list[str]) -> list[str]:

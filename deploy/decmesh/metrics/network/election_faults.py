@@ -118,9 +118,7 @@ def election_failures(
     down = [*cuts, *(each for each in losses if each.loss == 1.0 and scenario.spare_links)]
     failed.attribute([*down, *_relays(run, absences)], only=failed.lack_a_route(down))
     failed.attribute([*rule_failures, *silences], among=every)
-    if paused is not None:
-        pause = _Suspect(Fault(0, run.end_tick, "the winner's pause for a degraded leg"))
-        failed.attribute([pause], only=paused[failed.rows])
+    failed.attribute_to_pauses(paused)
     needs_advice = bool(failed.unexplained.any())
 
     agreed, winners = epochs.agreed()[failed.rows], epochs.enabled_boards[failed.rows]
@@ -227,6 +225,12 @@ class _FailedElections:
                 if count := int((affected & ~self._unanimous[during]).sum()):
                     self._counts[fault] += count
                 self.unexplained[during] &= ~affected
+
+    def attribute_to_pauses(self, paused: Flags | None) -> None:
+        """Attribute the unexplained elections of a leg whose winner was paused."""
+        if paused is not None:
+            pause = _Suspect(Fault(0, self._run.end_tick, "the winner's pause for a degraded leg"))
+            self.attribute([pause], only=paused[self.rows])
 
     def attribute_to_misses(self, times: RealtimeTimes | None) -> None:
         """Attribute the unexplained elections in which a realtime board or the plant was late."""
