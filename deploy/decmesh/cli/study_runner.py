@@ -65,6 +65,7 @@ def open_study(
     if the scenario is invalid before any variation.
     """
     from decmesh.scenario.load import load
+    from decmesh.scenario.overruns import late_overrun_notes
     from decmesh.studies.study.run import SCENARIO_RUNS, Study
     from decmesh.studies.study.task import StudyGate
 
@@ -86,6 +87,7 @@ def open_study(
             options=StudyGate(strict, tuple(allow or ()), junit),
             on_row=lambda _row: advance(1),
             on_note=log,
+            further_notes=late_overrun_notes,
         )
         with suppress(StoppedError):
             yield study

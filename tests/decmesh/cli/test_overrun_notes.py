@@ -18,9 +18,10 @@ def _robot(folder: Path, overruns_s: list[float], more: str = "") -> Path:
     return file
 
 
-@pytest.mark.parametrize("command", ["check", "test", "run --twin"])
+@pytest.mark.parametrize("command", ["check", "test", "run --twin", "study --seeds 2"])
 def test_a_late_overrun_gets_a_note_and_keeps_the_exit_code(tmp_path: Path, command: str) -> None:
-    done = decmesh(*command.split(), str(_robot(tmp_path, [0.499, 0.5, 500])), cwd=tmp_path)
+    name, *options = command.split()
+    done = decmesh(name, str(_robot(tmp_path, [0.499, 0.5, 500])), *options, cwd=tmp_path)
     text = " ".join((done.stdout + done.stderr).split())
     assert done.returncode == 0
     assert text.count("the overrun of hip at 0.5 s and 1 more are not before the end") == 1

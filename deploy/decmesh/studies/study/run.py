@@ -8,7 +8,7 @@
 - Rows are in the order of the grid, regardless of the order in which runs finish.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property, partial
 from operator import attrgetter
 from pathlib import Path
@@ -79,12 +79,13 @@ class Study:
         options: StudyGate = NO_GATE,
         on_row: Callable[[Row], object] = lambda _row: None,
         on_note: Callable[[str], object] = lambda _line: None,
+        further_notes: Callable[[Scenario], Iterable[str]] = lambda _scenario: (),
     ) -> None:
         """Prepare a study; `settings` apply to all runs.
 
         Seeds count up from the scenario's `run.seed`. With `further`, the measures that need a
         second run are computed too. `on_note` receives each distinct note about a stimulus file or
-        an overridden link fault, up to `NOTES_MAX`.
+        an overridden link fault, and the `further_notes` on each scenario, up to `NOTES_MAX`.
         """
         self.rows: list[Row] = []
         """All rows so far, in the order requested."""
@@ -106,7 +107,7 @@ class Study:
         )
         self._seeds = seeds
         self._on_row = on_row
-        self._on_note = on_note
+        self._on_note, self._further_notes = on_note, further_notes
         self._notes: set[str] = set()
         self._tried: set[Source] = set()
         self._latest: tuple[Point, Scenario] | None = None
@@ -183,6 +184,7 @@ class Study:
         check_emulation(scenario)
         self._report_notes(*link_override_notes(scenario, settings), *stimulus_notes(scenario))
         self._report_notes(*requirement_notes(scenario.requirements))
+        self._report_notes(*self._further_notes(scenario))
         self._latest = others, scenario
         return scenario
 
