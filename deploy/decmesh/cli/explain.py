@@ -101,7 +101,12 @@ def explain(
 
 
 def _print_verdict(outcome: "Outcome") -> None:
-    out.print_line(one_line(f"{outcome.status.name}: {outcome.message or 'the robot stood'}"))
+    stood = "the robot stood"
+    if (follow_up := outcome.follow_up) is not None:
+        stood += f"; followed up for {follow_up.simulated_s:g} s" if follow_up.simulated_s else ""
+        for note in follow_up.notes or ():
+            log(note)
+    out.print_line(one_line(f"{outcome.status.name}: {outcome.message or stood}"))
     for fault in outcome.controller_faults:
         if fault not in outcome.message:
             out.print_line(one_line(f"Fix this crash of custom code first: {fault}"))

@@ -17,7 +17,7 @@ from decmesh.failure import FailedError
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.forks import call_isolated
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.durations import TWO_LEGS_S, failure_end
+from decmesh.metrics.judging.durations import SETTLING_S, failure_end
 from decmesh.metrics.judging.follow_up import FollowUpPolicy, can_follow, is_built_in
 from decmesh.metrics.judging.follow_up_run import SLOWDOWN_MAX, TIMEOUT_S_MIN
 from decmesh.metrics.judging.judgement import Status
@@ -144,13 +144,14 @@ class FailedRun:
     def _isolated(self, scenario: Scenario) -> Outcome:
         if is_built_in(scenario):
             return self._judged(scenario)
-        simulated_s = scenario.run.ticks * scenario.run.tick_s + TWO_LEGS_S
+        simulated_s = scenario.run.ticks * scenario.run.tick_s + SETTLING_S
         timeout_s = TIMEOUT_S_MIN + SLOWDOWN_MAX * simulated_s
         lost = Outcome(Status.INCONCLUSIVE, message="custom code hung or exited", decided=False)
         return call_isolated(partial(self._judged, scenario), timeout_s, watch_calls=True) or lost
 
     def _judged(self, scenario: Scenario) -> Outcome:
-        follow_up = FollowUpPolicy.TEST if self.file else FollowUpPolicy.GATE
+        recorded = FollowUpPolicy.STRICT if self.strict else FollowUpPolicy.GATE
+        follow_up = FollowUpPolicy.TEST if self.file else recorded
         policy = Policy(follow_up, frozenset(allowed_in(self.tree)), self.custom, raises=True)
         run = evaluate(scenario, policy, measure=state_hash)
         return Outcome.of(run, policy.allow, strict=self.strict)

@@ -5,6 +5,7 @@ from typing import NamedTuple, Self
 
 from decmesh.evaluation.judged_run import JudgedRun, Numbers
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.judgement import Reason, Status, status_for
 from decmesh.metrics.judging.kinds import Category, VerdictKind
 
@@ -38,6 +39,7 @@ class Outcome(NamedTuple):
     """The duration of the follow-up, if the main failure is in it."""
     controller_faults: tuple[str, ...] = ()
     """The crashes of custom code in the run and its follow-up, which can cause the main failure."""
+    follow_up: FollowUp | None = None
 
     @classmethod
     def of(cls, run: JudgedRun, allow: Iterable[str], *, strict: bool) -> Self:
@@ -65,4 +67,5 @@ class Outcome(NamedTuple):
             decided=follow_up is None or follow_up.obstacle is None,
             later_s=follow_up.simulated_s if follow_up and is_later else None,
             controller_faults=tuple(dict.fromkeys(faults)),
+            follow_up=follow_up,
         )
