@@ -7,7 +7,7 @@ In the standing posture, every controlled variable is at its reference. About th
 
     M q'' + D q' + K q = tau        K: the stiffness of gravity (negative) and of the joint springs
 
-with M and gravity computed by the plant's own dynamics. The discretisation is exact (`expm`).
+with M and gravity computed by the plant's own dynamics. The discretisation is exact.
 
 The boards' measurements are also linear in z. Rates obtained by differencing an encoder are
 filtered (see `plant_server.hardware.sensors`). The rate of a segment without an IMU follows from
@@ -16,11 +16,10 @@ omitted, because they are not linear.
 """
 
 from collections.abc import Sequence
-from math import exp
+from math import exp, frexp
 from typing import NamedTuple
 
 import numpy as np
-from scipy.linalg import block_diag, expm
 
 from decmesh.tabular.columns import Floats
 from plant_server.body.articulated import chain_of
@@ -33,6 +32,8 @@ POSTURE_TOLERANCE_RAD = 1e-12
 """The tolerance on each controlled variable when solving for the standing posture."""
 DIFFERENCE_RAD = 1e-5
 """The step of the central differences for the derivative of the gravity torques."""
+TAYLOR_TERMS = 18
+"""For a matrix with a norm below 1, the remainder of the exponential series is below 1e-17."""
 
 
 class LinearPlant(NamedTuple):
@@ -134,8 +135,25 @@ def _motion(
         inputs[:, i], dynamics[n : 2 * n, row] = 0.0, mobility[:, i]
         dynamics[row, row], inputs[row, i] = -1.0 / lags_s[i], 1.0 / lags_s[i]
     held = np.zeros((n, size + n))
-    discrete = expm(np.vstack([np.hstack([dynamics, inputs]), held]) * tick_s)
+    discrete = matrix_exponential(np.vstack([np.hstack([dynamics, inputs]), held]) * tick_s)
     return discrete[:size, :size], discrete[:size, size:]
+
+
+def matrix_exponential(matrix: Floats) -> Floats:
+    """Return exp(matrix), by scaling and squaring.
+
+    Every `decmesh test` needs this, and importing scipy's `expm` takes longer than the analysis.
+    The identity is added last, so that squaring does not round away the small entries.
+    """
+    squarings = max(0, frexp(np.linalg.norm(matrix, 1))[1])
+    scaled = np.ldexp(matrix, -squarings)
+    change = np.zeros_like(scaled)
+    for term in range(TAYLOR_TERMS, 0, -1):
+        change = (scaled + scaled @ change) / term
+    for _ in range(squarings):
+        change = 2.0 * change + change @ change
+    exponential: Floats = np.eye(len(matrix)) + change
+    return exponential
 
 
 def _mass_matrix(chain: Linkage, angles_rad: Floats) -> Floats:
@@ -166,8 +184,8 @@ def _measured_rates(
     """Add the filter states of encoder-derived rates. Return A, B and the measured-rate map."""
     n, size = len(boards), len(step)
     filtered = [i for i, board in enumerate(boards) if board.sensors.differentiates]
-    filter_states = np.zeros((2 * len(filtered), 2 * len(filtered)))
-    extended = block_diag(step, filter_states)
+    filter_states = 2 * len(filtered)
+    extended = np.pad(step, (0, filter_states))
     rates = np.eye(n, len(extended), n)
     for order, i in enumerate(filtered):
         last_angle, last_rate = size + 2 * order, size + 2 * order + 1
@@ -177,7 +195,7 @@ def _measured_rates(
         rates[i, [i, last_angle, last_rate]] = share / tick_s, -share / tick_s, 1.0 - share
         extended[last_angle, i] = 1.0
         extended[last_rate] = rates[i]
-    return extended, np.vstack([torques, np.zeros((len(filter_states), n))]), rates
+    return extended, np.vstack([torques, np.zeros((filter_states, n))]), rates
 
 
 def _measured_segment_rates(

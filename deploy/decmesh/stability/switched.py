@@ -55,7 +55,9 @@ class SwitchedStability(NamedTuple):
     """If not stable with elections: the joint with the largest deviation in the end."""
 
 
-def switched_stability(scenario: Scenario) -> SwitchedStability:
+def switched_stability(
+    scenario: Scenario, *, states_max: int = STATES_MAX, flops_max: float = FLOPS_MAX
+) -> SwitchedStability:
     """Decide whether a scenario is stable with its elections. Deterministic, with bounded work.
 
     If elections are disabled, the result is that of the linear loop. The scenario's initial
@@ -71,7 +73,7 @@ def switched_stability(scenario: Scenario) -> SwitchedStability:
                 dominant = loop.worst(loop.tuning)
                 basis = "elections are disabled; eigenvalues of the linear loop"
                 return SwitchedStability(dominant.stable, basis, dominant.growth_per_s)
-            return _simulated(SwitchedLoop(loop))
+            return _simulated(SwitchedLoop(loop), states_max, flops_max)
     except (ArithmeticError, ValueError):  # numpy's LinAlgError is a ValueError.
         return SwitchedStability(None, "the model is numerically ill-conditioned")
 
@@ -108,10 +110,10 @@ def _stale_samples(scenario: Scenario) -> str | None:
     return None
 
 
-def _simulated(system: SwitchedLoop) -> SwitchedStability:
+def _simulated(system: SwitchedLoop, states_max: int, flops_max: float) -> SwitchedStability:
     scenario = system.loop.scenario
-    if system.size > STATES_MAX:
-        reason = f"the switched model has {system.size:,} states; the limit is {STATES_MAX:,}"
+    if system.size > states_max:
+        reason = f"the switched model has {system.size:,} states; the limit is {states_max:,}"
         return SwitchedStability(None, reason)
     epoch_s = system.timing.epoch_ticks * scenario.run.tick_s
     starts = STARTS if system.size <= LARGE_STATES else LARGE_STARTS
@@ -125,7 +127,7 @@ def _simulated(system: SwitchedLoop) -> SwitchedStability:
         sizes.append(sizes[-1] + growth)
         count = len(sizes) - 1
         last = (
-            count == EPOCHS_MAX or system.flops > FLOPS_MAX or sizes[-1].max() > DIVERGED_LOG_SIZE
+            count == EPOCHS_MAX or system.flops > flops_max or sizes[-1].max() > DIVERGED_LOG_SIZE
         )
         if count == next_decision or last:
             stable, per_epoch = _decision(np.array(sizes))

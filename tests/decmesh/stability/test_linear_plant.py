@@ -5,9 +5,10 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from scipy.linalg import expm
 
 from decmesh.scenario.load import load
-from decmesh.stability.linear_plant import linear_plant, standing_posture_rad
+from decmesh.stability.linear_plant import linear_plant, matrix_exponential, standing_posture_rad
 from decmesh.tabular.columns import Floats
 from module_agent.firmware.sensing.kinematics import NO_MASS, CarriedMass, add_segment
 from plant_server.body.articulated import chain_of
@@ -91,3 +92,10 @@ def test_leaning_body_is_linearised_about_its_posture() -> None:
         moved.step(holding_nm)
         actual = np.array(moved.rates_rad_s)
         np.testing.assert_allclose(plant.step[3:6, joint] * SMALL_RAD, actual, rtol=1e-4)
+
+
+@pytest.mark.parametrize("scale", [0.0, 1e-6, 0.1, 3.0, 30.0])
+def test_the_matrix_exponential_agrees_with_scipy(scale: float) -> None:
+    matrix = scale * np.random.default_rng(1).normal(size=(9, 9))
+    expected = expm(matrix)
+    assert np.abs(matrix_exponential(matrix) - expected).max() <= 1e-12 * np.abs(expected).max()
