@@ -184,7 +184,7 @@ def _verdict_lines(verdicts: Verdicts) -> Iterator[str]:
         feet = " on two legs" if verdicts.two_legs else ""
         simulation = f"a simulation of {written.simulated_s:g} s"
         yield f"The robot stands{feet} in {simulation}{decay}{changed}."
-        if verdicts.two_legs:
+        if verdicts.two_legs and written.stable_with_elections:
             yield "It also withstands a modest push to each side."
     else:
         if written.status == "inconclusive":
@@ -209,6 +209,8 @@ def _outcome(verdict: PartsVerdict, *, two_legs: bool) -> str:
         None: "stands (the free foot was not tested; it needs MuJoCo)",
     }
     cuts = {True: "; stable with any link cut", False: "; unstable with a link cut", None: ""}
+    if two_legs and not verdict.stable_with_elections:
+        return "stands, and both feet stay in place; long-term stability is not verified"
     if two_legs:
         alike = "" if verdict.stable_with_cuts is None else " in both legs alike"
         return f"stands, and both feet stay in place{cuts[verdict.stable_with_cuts]}{alike}"

@@ -92,7 +92,7 @@ class SidewaysStability(NamedTuple):
     """The result of pushing a robot with two legs to each side, in a fault-free 3D simulation."""
 
     stable: bool | None
-    """Whether it stands and its sway decays; None if undecided or not analysed."""
+    """True if its motion settles, False if it grows or falls; None if undecided or skipped."""
     basis: str
     """The observation behind the verdict, or the reason why it is None."""
 
@@ -122,7 +122,7 @@ class Stability(NamedTuple):
     agreement: Agreement | None = None
     """Whether the links let the elections end with one winner; None without elections."""
     advice: tuple[str, ...] = ()
-    """If unstable: overrides, as for `--set`, that were verified to be valid and stable."""
+    """If unstable, or undecided sideways: `--set` overrides, verified to be valid and stable."""
     with_modules: tuple[ModuleStability, ...] = ()
     """Verdicts with the modules that events attach. All other fields assume empty sockets."""
     cuts: tuple[CutStability, ...] = ()

@@ -8,7 +8,7 @@ from decmesh.scenario.two_legs.holders import ROTOR_SHARE_MIN, default_rotor_kg_
 from decmesh.stability.overrides import Apply, Overrides
 from decmesh.stability.stability import SidewaysStability, Stability
 from decmesh.tuning.gains import KINDS
-from decmesh.tuning.sideways import sideways_stability
+from decmesh.tuning.sideways import SidewaysTest
 from decmesh.tuning.sideways_gains import body_gains, candidates
 from module_agent.assembly import SANDBOXED, CustomParts
 from protocol.robot.leg_rules import CURRENT_LEG_RULES
@@ -32,9 +32,10 @@ def with_sideways(
     custom = custom or SANDBOXED
     if False in (planar.stable, planar.stable_with_elections):
         sideways = SidewaysStability(None, "not analysed: the planar robot is not stable")
+        needs_advice = bool(planar.advice)
     else:
-        sideways = sideways_stability(scenario, custom)
-    needs_advice = planar.advice or sideways.stable is False
+        sideways = SidewaysTest(scenario, custom).verdict
+        needs_advice = bool(planar.advice) or not sideways.stable
     advice = _advice(scenario, planar.advice, apply, custom) if needs_advice else ()
     return planar._replace(sideways=sideways, advice=advice)
 
@@ -59,7 +60,7 @@ def _advice(scenario: Scenario, planar: Overrides, apply: Apply, custom: CustomP
     for changes in _remedies(scenario):
         overrides = (*planar, *changes)
         try:
-            if overrides and sideways_stability(apply(overrides), custom).stable:
+            if overrides and SidewaysTest(apply(overrides), custom).is_confirmed:
                 return overrides
         except ScenarioError:  # A resolved scenario accepts no overrides.
             break

@@ -4,7 +4,7 @@ from collections.abc import Callable, Collection, Sequence
 
 from decmesh.stability.parts import with_parts
 from decmesh.tuning.gains import Gain, Kind, Values
-from decmesh.tuning.sideways import sideways_stability
+from decmesh.tuning.sideways import SidewaysTest
 from protocol.robot.biped import SIDEWAYS_GAIN, SIDEWAYS_KD_S
 from protocol.robot.scenario import Scenario
 
@@ -36,13 +36,17 @@ def candidates(gains: Sequence[Gain]) -> list[Values]:
 def stabilising_values(gains: Sequence[Gain], resolve: Callable[[Values], Scenario]) -> Values:
     """Return the first candidate that is stable with its own and with typical parts.
 
-    Failing that, return the first that is stable with its own, or else the current values.
+    Failing that, return the first that is stable with its own, then the first that passes the
+    filter and stays undecided, or else the current values.
     """
-    fallback = None
+    stable = undecided = None
     for values in candidates(gains):
-        if sideways_stability(scenario := resolve(values)).stable:
+        own = SidewaysTest(scenario := resolve(values))
+        if own.is_confirmed:
             typical = with_parts(scenario, "typical")
-            if typical == scenario or sideways_stability(typical).stable:
+            if typical == scenario or SidewaysTest(typical).is_confirmed:
                 return values
-            fallback = fallback or values
-    return fallback or tuple(gain.start for gain in gains)
+            stable = stable or values
+        elif own.passes_filter and own.verdict.stable is None:
+            undecided = undecided or values
+    return stable or undecided or tuple(gain.start for gain in gains)

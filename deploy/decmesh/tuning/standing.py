@@ -17,14 +17,13 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.cuts import OSCILLATION_MIN_HZ, driving_joint
 from decmesh.stability.planar_robots import fault_free_robots
-from decmesh.stability.stability import SidewaysStability
 from decmesh.stability.stability_text import friction_notes
 from decmesh.stability.switched import switched_stability
 from decmesh.sweep.user_inputs import custom_folder
 from decmesh.tuning.cost import simulate
 from decmesh.tuning.modules import fixed_robots, plug_runs
 from decmesh.tuning.problems import problem_lines, run_problems
-from decmesh.tuning.sideways import sideways_stability
+from decmesh.tuning.sideways import SidewaysTest
 from plant_server.session.record import COMPLETE
 from protocol.robot.gains import with_upright_gains
 from protocol.robot.modules import Attach
@@ -139,19 +138,18 @@ def _results(runs: Mapping[str, _Run], known: Mapping[_Key, Result]) -> dict[str
 
 
 def _simulated_problems(scenario: Scenario, duration_s: float) -> Lines:
-    return run_problems(simulate(scenario, duration_s)) or _with_sideways_test(scenario, ())[0]
+    """Screen a candidate. Only `_verified` confirms one that passes the sideways filter."""
+    problems = run_problems(simulate(scenario, duration_s))
+    if problems or not scenario.has_two_legs:
+        return problems
+    sideways = SidewaysTest(scenario)
+    return () if sideways.passes_filter else _sideways_problems(sideways)
 
 
-def _with_sideways_test(
-    scenario: Scenario, problems: Lines
-) -> tuple[Lines, SidewaysStability | None]:
-    """Return the problems of a run or else of the sideways test, and any failure to pass that."""
-    if not scenario.has_two_legs:
-        return problems, None
-    sideways = sideways_stability(scenario)
-    if sideways.stable is False:
-        problems = problems or (sideways.basis,)
-    return problems, None if sideways.stable else sideways
+def _sideways_problems(test: SidewaysTest) -> Lines:
+    """Return the reason why a robot fails. An undecided one fails if its sway hardly decays."""
+    stable, basis = test.verdict
+    return () if stable or (stable is None and test.passes_filter) else (basis,)
 
 
 def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, Lines]:
@@ -165,7 +163,10 @@ def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, L
     judgement = RunAnalysis(run, follow_up=policy).judgement
     failures = judgement.counted(gates.STANDING_EXIT_CODE)
     objections = [each for each in judgement.counted(gates.STANDING) if each not in failures]
-    problems, sideways = _with_sideways_test(scenario, tuple(problem_lines(run, failures)))
+    problems = tuple(problem_lines(run, failures))
+    sideways = SidewaysTest(scenario) if scenario.has_two_legs else None
+    if sideways is not None:
+        problems = problems or _sideways_problems(sideways)
     simulated_problems = problems
     notes = list(_notes(judgement.reasons, is_shortened=is_shortened))
     notes += _limits_reached(run)
@@ -176,8 +177,9 @@ def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, L
     if stability.stable is False:
         where = _oscillation(robot) or (stability.joint and f": {stability.joint} deviates most")
         problems += (f"small deviations do not decay ({stability.basis}){where or ''}",)
-    elif sideways is not None:
-        stability = stability._replace(stable=sideways.stable, basis=f"sideways: {sideways.basis}")
+    elif sideways is not None and not sideways.verdict.stable:
+        stable, basis = sideways.verdict
+        stability = stability._replace(stable=stable, basis=f"sideways: {basis}")
     if stability.stable is None:
         notes.append(f"long-term stability is not verified: {stability.basis}")
     notes += friction_notes(robot)

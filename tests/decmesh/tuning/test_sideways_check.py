@@ -2,16 +2,22 @@
 
 import json
 import os
+from types import SimpleNamespace
 
+import numpy as np
 import pytest
 
+from decmesh.metrics.posture.settling import is_noisy
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.reading import read_scenario
+from decmesh.stability.parts import with_parts
 from decmesh.stability.stability import SidewaysStability, Stability, overall
-from decmesh.tuning import sideways_check, tune
+from decmesh.tuning import sideways, sideways_check, tune
 from decmesh.tuning.cost import simulate
-from decmesh.tuning.problems import run_problems
-from decmesh.tuning.sideways import sideways_stability
+from decmesh.tuning.sideways import SidewaysTest, sideways_stability
+from decmesh.tuning.sideways_gains import body_gains, stabilising_values
+from decmesh.tuning.standing import Verification
+from plant_server.session.record import COMPLETE
 from tests.commands import decmesh
 from tests.decmesh.tuning.random_bipeds import bent, random_settings
 
@@ -20,13 +26,61 @@ pytestmark = pytest.mark.slow
 
 SEEDS = int(os.environ.get("DECMESH_SIDEWAYS_SEEDS", "2"))
 UNBALANCED = [*bent(40), "body.sideways_gain=0", "run.duration_s=1"]
+WEAK = [*bent(40), "run.tick_ms=2"]
+FALLS, MARGINAL = 0.1, 0.15
 
 
-def test_random_robots_that_pass_the_test_stand_in_a_long_run():
+def weakly_balanced(gain, *settings):
+    """Return a robot whose slow sideways mode is unstable for a gain below about 0.14."""
+    return load("biped", [*WEAK, f"body.sideways_gain={gain}", *settings])
+
+
+def comes_to_rest(robot):
+    """Judge a long run without pushes by its joint angles alone, as no rule of the product does."""
+    run = simulate(robot, 150.0)
+    last_rad = run.angles_rad[-round(20.0 / run.tick_s) :]
+    return run.ending == COMPLETE and np.degrees(np.ptp(last_rad, axis=0).max()) < 0.1
+
+
+def test_random_robots_that_pass_the_test_come_to_rest_in_a_long_run():
     robots = {seed: load("biped", random_settings(seed)) for seed in range(SEEDS)}
     passed = [seed for seed, robot in robots.items() if sideways_stability(robot).stable]
     assert passed
-    assert [seed for seed in passed if run_problems(simulate(robots[seed], 30.0))] == []
+    assert [seed for seed in passed if not comes_to_rest(robots[seed])] == []
+
+
+def test_a_slow_mode_that_passes_the_filter_is_not_called_stable():
+    robot = weakly_balanced(FALLS)
+    test = SidewaysTest(robot)
+    assert test.passes_filter
+    assert test.verdict.stable is False
+    assert not comes_to_rest(robot)
+
+
+def test_a_search_passes_over_a_winner_that_is_not_confirmed():
+    gains = body_gains(weakly_balanced(FALLS), ["gain"])
+    assert stabilising_values(gains, lambda values: weakly_balanced(*values)) == (1.5,)
+
+
+def test_a_sway_that_neither_settles_nor_grows_is_not_worded_as_stable():
+    robot = weakly_balanced(MARGINAL)
+    verification = Verification(max_s=1.0)
+    verdict = verification.standing(robot)
+    assert verdict.stable_with_elections is None
+    assert verdict.stability_basis.startswith("sideways: undecided")
+
+
+def test_creeping_feet_do_not_leave_a_robot_undecided():
+    assert sideways_stability(load("hysteresis", ["body.legs=2"])).stable is True
+
+
+def test_a_noisy_robot_is_confirmed_without_its_noise_but_with_its_lags():
+    robot = with_parts(load("biped", ["board.ankle.passive.friction_nm=0.1"]), "typical")
+    quiet = sideways._quiet(robot)
+    assert is_noisy(robot)
+    assert not is_noisy(quiet)
+    assert all(board.actuator.lag_s and board.sensors.differentiates for board in quiet.boards)
+    assert sideways_stability(robot).stable is True
 
 
 def test_check_reports_the_fall_and_a_remedy():
@@ -38,12 +92,13 @@ def test_check_reports_the_fall_and_a_remedy():
 
 def test_check_advises_rotors_for_holders_that_have_none(monkeypatch):
     def needs_rotors(robot, _custom):  # Like G1; `biped` itself stands without them.
-        return SidewaysStability(robot.boards == load("biped").boards, "")
+        stable = robot.boards == load("biped").boards
+        return SimpleNamespace(verdict=SidewaysStability(stable, ""), is_confirmed=stable)
 
     def apply(overrides):
         return load("biped", [*(f"{key}=0" for key in keys), *overrides])
 
-    monkeypatch.setattr(sideways_check, "sideways_stability", needs_rotors)
+    monkeypatch.setattr(sideways_check, "SidewaysTest", needs_rotors)
     keys = [f"board.{joint}.actuator.armature_kg_m2" for joint in ("ankle_roll", "left_hip_yaw")]
     planar = Stability(stable=True, stable_with_elections=True)
     advice = sideways_check.with_sideways(apply(()), planar, apply).advice
