@@ -69,7 +69,7 @@ def _at_limit(found: FollowUp, sway: Sway | None, *, is_early: bool) -> FollowUp
     if sway is None:
         return structs.replace(found, open_sway=f"the robot was still being disturbed {followed}")
     size = f"{sway.size_deg:.3g}° peak to peak"
-    if sway.is_rising:
+    if not is_early and sway.keeps_rising:
         fix = "check the gains with decmesh check, or increase run.duration_s"
         line = f"the sway was {size} and still rising {followed}; {fix}"
         return structs.replace(found, open_sway=line)

@@ -57,9 +57,7 @@ class Sway(NamedTuple):
     @property
     def has_settled(self) -> bool:
         """Whether every sway rests, dies out or has stayed level and small for long enough."""
-        second, third, last = self.quarters_rad
-        step = STEP if self.duration_s > STEP_FROM_S else 1.0
-        dies_out = (step * third <= second) & (step * last <= third) & (DECAY * last <= second)
+        dies_out, last = self._decays(self.quarters_rad), self.quarters_rad[-1]
         ceiling_rad = np.minimum(LEVEL * self.quarters_rad.min(axis=0), SMALL_RAD)
         is_level = (self.quarters_rad.max(axis=0) <= ceiling_rad) & (self.duration_s >= LEVEL_S)
         settles = (dies_out & (last <= SMALL_RAD)) | is_level | (last <= REST_RAD)
@@ -71,6 +69,16 @@ class Sway(NamedTuple):
         return bool(self._rises(REST_RAD).any())
 
     @property
+    def keeps_rising(self) -> bool:
+        """The same after a long time, when no transient hides a mode and small motions wander.
+
+        The largest sway must rise, or any other as fast as one that dies out shrinks.
+        """
+        largest = self._replace(quarters_rad=self.quarters_rad.max(axis=1, keepdims=True))
+        grows = self._decays(self.quarters_rad[::-1]) & (self.quarters_rad[-1] > REST_RAD)
+        return largest.is_rising or bool(grows.any())
+
+    @property
     def is_shrinking(self) -> bool:
         """Whether every sway that is not small has halved."""
         second, _, last = self.quarters_rad
@@ -80,6 +88,12 @@ class Sway(NamedTuple):
     def limit_rad(self) -> float:
         """The largest sway that may last."""
         return inf if self.is_driven else NOISY_RAD if self.is_noisy else SMALL_RAD
+
+    def _decays(self, quarters_rad: Floats) -> Flags:
+        second, third, last = quarters_rad
+        step = STEP if self.duration_s > STEP_FROM_S else 1.0
+        decays: Flags = (step * third <= second) & (step * last <= third) & (DECAY * last <= second)
+        return decays
 
     def _rises(self, floor_rad: float) -> Flags:
         second, third, last = self.quarters_rad

@@ -46,6 +46,14 @@ def test_a_transient_of_one_joint_does_not_hide_the_growth_of_another():
     assert (found.has_settled, found.is_rising) == (False, True)
 
 
+@pytest.mark.parametrize(
+    ("other_deg", "expected"), [((7e-5, 1.3e-4, 2.4e-4), False), ((1e-4, 4e-4, 1.6e-3), True)]
+)
+def test_in_the_end_a_small_motion_must_grow_fast_to_count(other_deg, expected):
+    """After a sideways push, the creep of the feet makes the lean of `biped` wander."""
+    assert sway((0.17, 0.1, 0.05), other_deg, duration_s=330).keeps_rising == expected
+
+
 def test_noise_must_rise_further_to_count():
     assert sway((1.0, 1.2, 1.4), duration_s=170, is_noisy=True).has_settled
 
