@@ -3,6 +3,7 @@
 from collections.abc import Callable
 
 from decmesh.tolerance.execution import Execution
+from decmesh.tolerance.plans.fault_tables import describe_plan
 from decmesh.tolerance.plans.faults import seconds
 from decmesh.tolerance.searches.claim_search import ClaimTest
 from decmesh.tolerance.searches.results import ClaimResult
@@ -34,11 +35,27 @@ class ClaimVerdicts:
                 # A later failure of the scenario itself would hide one that an added fault causes.
                 if result.status == "holds" and self._late_failure() is not None:
                     result = result._replace(status="unconfirmed")
-            if execution.is_stopped and not test.failures:
+                if result.status == "holds":
+                    result = self._with_extension(result, test)
+            if execution.is_stopped and result.finding is None:
                 result = result._replace(status="unconfirmed", complete=False)
             self._results[test] = result
             self._on_claim(result)
         return self._results[test]
+
+    def _with_extension(self, result: ClaimResult, test: ClaimTest) -> ClaimResult:
+        """Extend one trial if the fault lasts. Raises `StoppedError` if it is interrupted."""
+        if (plan := test.least_settled(self._budget)) is None:
+            return result
+        extended = self._execution.extend(plan)
+        result = result._replace(followed_s=extended.followed_s)
+        if extended.outcome.failed:
+            finding = self._execution.findings.extended(test.claim, plan, extended)
+            return result._replace(status="fails", finding=finding)
+        if extended.undecided:
+            reason = f"with {'; '.join(describe_plan(plan, self._tick_s))}, {extended.undecided}"
+            return result._replace(status="unconfirmed", undecided=reason)
+        return result
 
     def _with_coverage(self, result: ClaimResult, test: ClaimTest) -> ClaimResult:
         plans = [plan for plan in test.plans if plan not in test.rested]

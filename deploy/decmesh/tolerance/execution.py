@@ -12,6 +12,7 @@ from decmesh.tolerance.plans.faults import Plan
 from decmesh.tolerance.plans.options import BASELINE_RUNS
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.results import Failure
+from decmesh.tolerance.trials.extended_trial import ExtendedResult
 from decmesh.tolerance.trials.runner import PlanRunner
 from decmesh.tolerance.trials.trial import Trial, TrialResult
 from decmesh.work_count import WorkCount
@@ -76,6 +77,14 @@ class Execution:
             self.run(new)
         return [self.outcomes[plan] for plan in plans]
 
+    def extend(self, plan: Plan) -> ExtendedResult:
+        """Follow a plan until its motion settles. Raises `StoppedError` if it is interrupted."""
+        if self.is_stopped:
+            raise StoppedError
+        extended = self.runner.extend(plan)
+        self._report(plan, extended.outcome)
+        return extended
+
     def _count_run(self) -> None:
         if not self.is_stopped:
             self.runs += 1
@@ -95,6 +104,9 @@ class Execution:
 
     def _add(self, plan: Plan, outcome: TrialResult) -> None:
         self.outcomes[plan] = outcome
+        self._report(plan, outcome)
+
+    def _report(self, plan: Plan, outcome: TrialResult) -> None:
         targets = frozenset([*(f.target for f in plan.faults), *(i.kind for i in plan.impairments)])
         if outcome.failed and targets not in self._reported:
             self._reported.add(targets)

@@ -4,6 +4,7 @@ from collections.abc import Callable
 
 from decmesh.studies.fall_rate import clopper_pearson
 from decmesh.tolerance.finding_folder import FindingFolder
+from decmesh.tolerance.plans.claims import Claim
 from decmesh.tolerance.plans.fault_tables import describe_plan
 from decmesh.tolerance.plans.faults import BURST_S, Fault, Plan, seconds
 from decmesh.tolerance.plans.options import StressOptions
@@ -21,6 +22,7 @@ from decmesh.tolerance.searches.results import (
     ToleranceRow,
 )
 from decmesh.tolerance.trials.budget import Budget
+from decmesh.tolerance.trials.extended_trial import ExtendedResult
 from decmesh.tolerance.trials.trial import TrialResult
 
 
@@ -39,10 +41,19 @@ class Findings:
     def save(self, name: str, plan: Plan, outcome: TrialResult) -> Finding:
         """Write the scenario of a failing plan."""
         outcome = self._shown(plan, outcome)
+        text = self._subject.file_text(plan._replace(length=outcome.length), self._folder.path)
+        return self._write(name, plan, outcome, text)
+
+    def extended(self, claim: Claim, plan: Plan, result: ExtendedResult) -> Finding:
+        """Write the scenario of a claim's plan that fails as an extended trial."""
+        ticks = self._subject.failure_ticks(plan, result.followed_s)
+        text = self._subject.file_text(plan, self._folder.path, ticks)
+        return self._write(f"claim-{claim.kind}", plan, result.outcome, text)
+
+    def _write(self, name: str, plan: Plan, outcome: TrialResult, text: str) -> Finding:
         faults = describe_plan(plan, self._subject.tick_s)
         added = "; ".join(faults) or "nothing"
         comment = f"# Added: {added}\n# Fails with: {', '.join(outcome.kinds)}\n"
-        text = self._subject.file_text(plan._replace(length=outcome.length), self._folder.path)
         file = self._folder.write(name, comment + text)
         messages = [problem.message for problem in outcome.problems]
         return Finding(file, faults, outcome.kinds, messages, requirements=outcome.violated)

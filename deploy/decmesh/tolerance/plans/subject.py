@@ -14,8 +14,9 @@ from typing import Any
 from msgspec.structs import replace
 
 from decmesh.evaluation.totals import Energies, longer_requirements
-from decmesh.metrics.judging.durations import Length, TrialLengths
+from decmesh.metrics.judging.durations import Length, TrialLengths, failure_end
 from decmesh.metrics.judging.requirements import is_recovery
+from decmesh.scenario.lengthening import can_last, lengthened
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.requirements import parse_requirement
@@ -107,9 +108,21 @@ class Subject:
             for fault in plan.faults
         )
 
-    def scenario_of(self, plan: Plan) -> Scenario:
+    def scenario_of(self, plan: Plan, ticks: int | None = None) -> Scenario:
         """Resolve the scenario of a plan. Its custom classes have been checked already."""
-        return resolved(self._source._replace(tree=self._tables(plan)), (), lambda _source: False)
+        tables = self._tables(plan, ticks)
+        return resolved(self._source._replace(tree=tables), (), lambda _source: False)
+
+    def failure_ticks(self, plan: Plan, later_s: float) -> int:
+        """Return the duration of a file that fails as a plan does in a follow-up of `later_s`.
+
+        A longer file shows the failure in any run. If it would have other inputs, such as more of
+        a trace, the duration stays, and the follow-up of a test or a strict run shows the failure.
+        """
+        own = self.scenario_of(plan)
+        ticks = failure_end(own, later_s)
+        is_same = can_last(own, ticks) and self.scenario_of(plan, ticks) == lengthened(own, ticks)
+        return ticks if is_same else self.ticks
 
     def longer_scenario(self, plan: Plan, own: Scenario) -> Scenario:
         """Return `scenario_of(plan)`, given the plan's scenario of the own duration."""
@@ -136,16 +149,20 @@ class Subject:
     def _longer_fault_free(self) -> list[Scenario]:
         return [self.scenario_of(Plan(length=length)) for length in ("extended", "follow-up")]
 
-    def file_text(self, plan: Plan, folder: Path) -> str:
-        """Return the scenario file of a plan, to be saved in `folder`."""
-        tables = without_claims(self._tables(plan))
-        if plan.length != "own" and (texts := self.scenario.requirements):
-            tables["require"] = longer_requirements(texts, self.added_energies(plan))
+    def file_text(self, plan: Plan, folder: Path, ticks: int | None = None) -> str:
+        """Return the scenario file of a plan, to be saved in `folder`.
+
+        `ticks` replaces its duration. No fault-free energy is known for it, so none is limited.
+        """
+        tables = without_claims(self._tables(plan, ticks))
+        if (ticks or self.ticks_of(plan)) > self.ticks and (texts := self.scenario.requirements):
+            added = {} if ticks else self.added_energies(plan)
+            tables["require"] = longer_requirements(texts, added)
         return scenario_text(tables, self.file, folder)
 
-    def _tables(self, plan: Plan) -> dict[str, Any]:
+    def _tables(self, plan: Plan, ticks: int | None) -> dict[str, Any]:
         tables = deepcopy(self._source.tree)
-        if (ticks := self.ticks_of(plan)) > self.ticks:
+        if (ticks := ticks or self.ticks_of(plan)) > self.ticks:
             tables.setdefault("run", {})["duration_s"] = seconds(ticks, self.tick_s)
         if self.scenario.spare_links:  # Its default rounds would adapt to the added faults.
             tables.setdefault("election", {})["rounds"] = self.scenario.election.rounds

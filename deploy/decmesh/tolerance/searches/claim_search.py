@@ -1,7 +1,8 @@
 """The test of claims: a first pass over all, the runs that confirm each, then random runs.
 
 A claim holds only if all its required runs were possible, fitted the budget and passed, none of
-them only in exact rest. The first failure decides a claim, which then gets no more runs.
+them only in exact rest. The first failure decides a claim, which then gets no more runs. If the
+fault lasts, the `least_settled` run must also pass as an `ExtendedTrial`.
 """
 
 from collections.abc import Callable, Iterable
@@ -59,6 +60,11 @@ class ClaimTest:
         """Return the batches of the first pass, each with at most one plan per target."""
         chosen = first_plans(filter(self.space.is_at_limit, self.required), times)
         return [list(filter(None, plans)) for plans in zip_longest(*chosen)]
+
+    def least_settled(self, budget: Budget) -> Plan | None:
+        """Return the plan to extend once all required ones have passed; None if the faults end."""
+        lasting = (plan for plan in self.required if not plan.ends and self.space.is_at_limit(plan))
+        return max(lasting, key=lambda plan: budget.outcomes[plan].sway_rank, default=None)
 
     def collect(self, budget: Budget) -> None:
         """Record those of the requested plans that have an outcome."""

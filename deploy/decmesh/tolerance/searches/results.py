@@ -118,7 +118,8 @@ class ClaimResult(NamedTuple):
     limit: float
     """Its limit in SI units with angles in degrees, or as a share from 0 to 1."""
     status: ClaimStatus
-    """`unconfirmed` if no run failed, but too few runs count or the scenario itself falls later."""
+    """`unconfirmed` if no run failed, but too few runs count, the scenario itself falls later, or
+    the claim is `undecided`."""
     runs: int = 0
     """The number of runs within the claim."""
     runs_to_confirm: int = 0
@@ -139,6 +140,10 @@ class ClaimResult(NamedTuple):
     """The number of those that failed."""
     complete: bool = True
     """False if the test was stopped before this claim was decided."""
+    followed_s: float | None = None
+    """For a lasting fault, the length of the follow-up that one run got after all had passed."""
+    undecided: str | None = None
+    """The reason if that follow-up has neither passed nor failed."""
 
 
 class SearchResult(NamedTuple):

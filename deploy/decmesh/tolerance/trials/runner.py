@@ -5,17 +5,20 @@ is long, so it is made only when a plan first needs it. The plans of that batch 
 """
 
 from collections.abc import Callable, Iterable, Iterator
+from typing import Any
 
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.evaluation.policy import LongerRun, Policy, Reference
 from decmesh.evaluation.recovery import can_end_early, can_hide_state
 from decmesh.metrics.injected.rest import moves_at_once
 from decmesh.metrics.judging.durations import Length
-from decmesh.metrics.judging.gates import later_failures
+from decmesh.metrics.judging.gates import SETTLING_FAILURES, later_failures
 from decmesh.metrics.judging.judgement import beyond
 from decmesh.sweep.runner import Sweep
+from decmesh.tolerance.plans.fault_tables import describe_plan
 from decmesh.tolerance.plans.faults import Plan, seconds
 from decmesh.tolerance.plans.subject import Subject
+from decmesh.tolerance.trials.extended_trial import ExtendedResult, ExtendedTrial
 from decmesh.tolerance.trials.rest import (
     has_rested,
     hits_only_holders,
@@ -41,7 +44,7 @@ class PlanRunner:
     def __init__(
         self,
         subject: Subject,
-        sweep: Sweep[Trial, JudgedRun],
+        sweep: Sweep[Any, JudgedRun],
         allowed: Iterable[str],
         on_run: Callable[[], object],
         work: WorkCount | None = None,
@@ -55,6 +58,7 @@ class PlanRunner:
         self._allowed = frozenset(allowed)
         self._fault_free: dict[Length, TrialResult] = {}
         self._unrecovered = 0
+        self._extended: dict[Plan, ExtendedResult] = {}
         self._unperturbed = TrialResult(complete=True, problems=())
         """The fault-free run without the initial sideways velocity."""
         self.plans: list[Plan] = []
@@ -168,6 +172,28 @@ class PlanRunner:
         undiluted = is_repeated and not self._fault_free["extended"].failed
         return longer if undiluted or not longer.complete else outcome
 
+    def extend(self, plan: Plan) -> ExtendedResult:
+        """Follow a plan that has passed until its motion settles. This is no run of the budget.
+
+        As in any longer run, a warning that the fault-free robot has too is ignored. A growing
+        sway is the exception, because allowing it would waive the evidence.
+        """
+        known = {
+            each.kind for run in self._fault_free.values() for each in run.problems if each.kind
+        }
+        allowed = self._allowed | (known - SETTLING_FAILURES)
+        trial = ExtendedTrial(self._subject.scenario_of(plan), allowed)
+        ticks = trial.most_ticks
+        self._work.expect(ticks)
+        meter = self._work.start_run(ticks)
+        runs = self._sweep.run(
+            [trial._replace(meter=meter)], lambda *_: self._work.end_run(meter, ticks)
+        )
+        if not self._sweep.complete:
+            raise StoppedError
+        self._extended[plan] = trial.result(runs[0])
+        return self._extended[plan]
+
     def notes(self, *, with_fault_free: bool = True) -> Iterator[str]:
         """Yield the reasons why a late failure may have been missed."""
         for length, outcome in self._fault_free.items():
@@ -179,6 +205,9 @@ class PlanRunner:
             yield self._rest_note(others)
         if holders:
             yield self._holders_note(holders)
+        for plan, extended in self._extended.items():
+            faults = "; ".join(describe_plan(plan, self._subject.tick_s))
+            yield from (f"With {faults}, {note}." for note in extended.notes)
         if self._unrecovered:
             yield (
                 f"{counted(self._unrecovered, 'run')} passed without returning to the fault-free"

@@ -16,6 +16,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.rest import first_holder_motion_tick, first_motion_tick
 from decmesh.metrics.judging.durations import Length, motion_needs
 from decmesh.metrics.judging.judgement import Reason
+from decmesh.metrics.posture.settling import final_sway
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.sweep.runner import journal_key
@@ -69,6 +70,8 @@ class TrialResult(NamedTuple):
     """Whether the run passed only in exact rest, where its faults could have no effect."""
     elections: int = 0
     failed_elections: int = 0
+    sway_rank: tuple[float, ...] = ()
+    """Under a lasting fault, a key that is largest for the run whose end is least settled."""
 
     @property
     def failed(self) -> bool:
@@ -130,7 +133,8 @@ class Trial(NamedTuple):
             if result.failed or motion_needs(result.length, deviates=outcome.deviates):
                 outcome = result._replace(load=max(result.load, outcome.load))
         is_open = found[-1].length != "follow-up" and found[-1].needs("follow-up", self.policy)
-        return outcome._replace(lacks_follow_up=is_open)
+        sway_rank = tuple(found[-1].run.numbers.get("sway_rank", ()))
+        return outcome._replace(lacks_follow_up=is_open, sway_rank=sway_rank)
 
     def _stages(self, judged: JudgedRun) -> list[Stage]:
         """Return the runs that this policy needs. One that allowed more may have stored more."""
@@ -178,6 +182,11 @@ def _numbers(plan: Plan, analysis: RunAnalysis) -> Numbers:
         numbers["motion"], numbers["energies"] = _motion(run), required_energies(analysis)
         numbers["tested_ticks"] = analysis.followed_ticks(is_test=True)
         numbers["checkpoints"] = checkpoints(run) if complete else ()
+    elif (
+        complete and not plan.ends and (sway := final_sway(run, analysis.samples, may_precede=True))
+    ):
+        # Size comes last, because a large transient of a harmless fault can exceed a growing sway.
+        numbers["sway_rank"] = sway.is_rising, not sway.has_settled, sway.size_deg
     return numbers
 
 

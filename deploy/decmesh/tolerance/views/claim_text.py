@@ -22,7 +22,8 @@ SYMBOLS: dict[Unit, str] = {
 def claim_result(claim: ClaimResult) -> str:
     """Give the evidence for a claim's status."""
     if (finding := claim.finding) is not None:
-        return f"{'; '.join(finding.faults)}: {failure_kinds(finding)}"
+        later = f" in a follow-up of {duration(claim.followed_s)}" if claim.followed_s else ""
+        return f"{'; '.join(finding.faults)}: {failure_kinds(finding)}{later}"
     text = f"no failure in {counted(claim.runs, 'run')}"
     opening = f"{text}, but" if claim.runs else "not tested, because"
     needed = f"confirming it takes {counted(claim.runs_to_confirm, 'run')}"
@@ -36,7 +37,9 @@ def claim_result(claim: ClaimResult) -> str:
         return f"the robot rested exactly in {claim.rested:,} of {total}; start it off balance"
     if claim.impossible:
         return f"{opening} the scenario leaves no time for {', '.join(claim.impossible)}"
-    if claim.status == "unconfirmed" and claim.runs >= claim.runs_to_confirm:
+    if claim.undecided:
+        text += f", but {claim.undecided}"
+    elif claim.status == "unconfirmed" and claim.runs >= claim.runs_to_confirm:
         text += ", but the robot later falls without added faults"
     elif claim.status == "unconfirmed":
         text = f"{opening} {needed}"
@@ -47,6 +50,8 @@ def claim_result(claim: ClaimResult) -> str:
 
 def _coverage(claim: ClaimResult) -> str:
     text = "" if claim.tested_limit is None else f" {_range(claim.kind, claim.tested_limit)}"
+    if claim.followed_s:
+        text += f", one of them followed up for {duration(claim.followed_s)}"
     if claim.unrecovered:
         text += f"; {claim.unrecovered:,} ended away from the fault-free motion"
     elections = election_text(claim.failed_elections, claim.elections)

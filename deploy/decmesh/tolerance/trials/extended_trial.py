@@ -1,0 +1,80 @@
+"""The one trial of a claim about a lasting fault that is followed until its motion settles.
+
+After a timed fault, the dynamics of the scenario's own run return. A lasting fault changes them for
+good, so its trial gets the follow-up that a test gives the same fault as an event. Only that
+follow-up is judged here, because the trial has passed everything else already.
+"""
+
+from typing import NamedTuple
+
+import msgspec
+
+from decmesh.evaluation.cases import RULES
+from decmesh.evaluation.evaluate import evaluate
+from decmesh.evaluation.judged_run import JudgedRun
+from decmesh.evaluation.policy import Policy
+from decmesh.metrics.judging.durations import settling_ends
+from decmesh.metrics.judging.follow_up import FollowUp, FollowUpPolicy
+from decmesh.metrics.judging.judgement import Reason
+from decmesh.metrics.judging.kinds import Category
+from decmesh.sweep.runner import journal_key
+from decmesh.tolerance.trials.trial import TrialResult
+from decmesh.work_count import TickMeter, metered
+from plant_server.body.step_memo import memoised_steps
+from protocol.robot.scenario import Scenario
+
+
+class ExtendedResult(NamedTuple):
+    """The outcome of an extended trial."""
+
+    outcome: TrialResult
+    followed_s: float
+    """The time for which it was followed after the end of the scenario."""
+    undecided: str | None = None
+    """The reason why it has neither passed nor failed."""
+    notes: tuple[str, ...] = ()
+
+
+class ExtendedTrial(NamedTuple):
+    """A scenario with a lasting fault, as a `Case`."""
+
+    scenario: Scenario
+    allow: frozenset[str]
+    meter: TickMeter | None = None
+
+    @property
+    def most_ticks(self) -> int:
+        """The work of the run, and of a repeat with the longest follow-up."""
+        ticks = self.scenario.run.ticks
+        return ticks + settling_ends(self.scenario, ticks)[-1]
+
+    def key(self) -> str:
+        """Return the journal key."""
+        rig = self.scenario.rig
+        commands = msgspec.to_builtins([rig.link_schedule, rig.late_plugs])
+        return journal_key(self.scenario, extended=[RULES, sorted(self.allow), commands])
+
+    def evaluate(self) -> JudgedRun:
+        """Run the scenario in-process, with the follow-up of a test."""
+        with memoised_steps(), metered(self.meter):
+            return evaluate(self.scenario, Policy(FollowUpPolicy.TEST, self.allow))
+
+    def accepts(self, stored: JudgedRun) -> bool:
+        """Return whether a stored result has its follow-up."""
+        return stored.follow_up is not None
+
+    def result(self, judged: JudgedRun) -> ExtendedResult:
+        """Judge the follow-up. Its failure is named by the warnings that a longer run has."""
+        gate, follow_up = judged.test_gate(self.allow), judged.follow_up or FollowUp(0.0)
+        reasons = judged.counted(gate)
+        problems = [reason for reason in reasons if reason.category is Category.FATAL]
+        if any(reason.category is Category.LATER_FAILURE for reason in reasons):
+            problems += filter(gate.counts, map(Reason.of, follow_up.problems))
+        is_complete = judged.complete and not follow_up.fell
+        doubts = (reason.message for reason in reasons if reason.category is Category.UNDECIDED)
+        return ExtendedResult(
+            TrialResult(is_complete, tuple(problems)),
+            follow_up.simulated_s,
+            next(doubts, None),
+            follow_up.notes or (),
+        )
