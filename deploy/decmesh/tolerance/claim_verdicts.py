@@ -35,7 +35,7 @@ class ClaimVerdicts:
                 # A later failure of the scenario itself would hide one that an added fault causes.
                 if result.status == "holds" and self._late_failure() is not None:
                     result = result._replace(status="unconfirmed")
-                if result.status == "holds":
+                if test.lasting:
                     result = self._with_extension(result, test)
             if execution.is_stopped and result.finding is None:
                 result = result._replace(status="unconfirmed", complete=False)
@@ -44,9 +44,11 @@ class ClaimVerdicts:
         return self._results[test]
 
     def _with_extension(self, result: ClaimResult, test: ClaimTest) -> ClaimResult:
-        """Extend one trial if the fault lasts. Raises `StoppedError` if it is interrupted."""
-        if (plan := test.least_settled(self._budget)) is None:
+        """Extend one trial if all have passed. Raises `StoppedError` if it is interrupted."""
+        if result.status != "holds":
+            self._execution.runner.expect_extensions(-1)
             return result
+        plan = test.least_settled(self._budget)
         extended = self._execution.extend(plan)
         result = result._replace(followed_s=extended.followed_s)
         if extended.outcome.failed:

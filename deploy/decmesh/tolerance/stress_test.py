@@ -274,6 +274,7 @@ class StressTest:
         late_failure = partial(self._late_failure, execution)
         verdicts = ClaimVerdicts(budget, execution, self.subject.tick_s, on_claim, late_failure)
         decide = verdicts.decide
+        execution.runner.expect_extensions(sum(bool(test.lasting) for test in tests))
         with execution.until_stopped():
             drive(refute_claims(tests, budget, times, decide), execution.run)
 

@@ -31,6 +31,8 @@ class ClaimTest:
         self.required = space.required()
         self.missing_targets = space.missing_targets(self.required)
         """The targets that can never have a fault at the limit in this scenario."""
+        self.lasting = [plan for plan in self.required if not plan.ends and space.is_at_limit(plan)]
+        """The plans of which one must be extended; empty if the faults end."""
         self.plans: list[Plan] = []
         """The plans that have been run."""
         self.failures: list[Plan] = []
@@ -61,10 +63,9 @@ class ClaimTest:
         chosen = first_plans(filter(self.space.is_at_limit, self.required), times)
         return [list(filter(None, plans)) for plans in zip_longest(*chosen)]
 
-    def least_settled(self, budget: Budget) -> Plan | None:
-        """Return the plan to extend once all required ones have passed; None if the faults end."""
-        lasting = (plan for plan in self.required if not plan.ends and self.space.is_at_limit(plan))
-        return max(lasting, key=lambda plan: budget.outcomes[plan].sway_rank, default=None)
+    def least_settled(self, budget: Budget) -> Plan:
+        """Return the `lasting` plan to extend, once all of them have passed."""
+        return max(self.lasting, key=lambda plan: budget.outcomes[plan].sway_rank)
 
     def collect(self, budget: Budget) -> None:
         """Record those of the requested plans that have an outcome."""

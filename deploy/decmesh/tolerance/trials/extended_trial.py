@@ -13,7 +13,6 @@ from decmesh.evaluation.cases import RULES
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.evaluation.policy import Policy
-from decmesh.metrics.judging.durations import settling_ends
 from decmesh.metrics.judging.follow_up import FollowUp, FollowUpPolicy
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category
@@ -41,12 +40,6 @@ class ExtendedTrial(NamedTuple):
     scenario: Scenario
     allow: frozenset[str]
     meter: TickMeter | None = None
-
-    @property
-    def most_ticks(self) -> int:
-        """The work of the run, and of a repeat with the longest follow-up."""
-        ticks = self.scenario.run.ticks
-        return ticks + settling_ends(self.scenario, ticks)[-1]
 
     def key(self) -> str:
         """Return the journal key."""

@@ -11,7 +11,7 @@ from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.evaluation.policy import LongerRun, Policy, Reference
 from decmesh.evaluation.recovery import can_end_early, can_hide_state
 from decmesh.metrics.injected.rest import moves_at_once
-from decmesh.metrics.judging.durations import Length
+from decmesh.metrics.judging.durations import Length, settling_ends
 from decmesh.metrics.judging.gates import SETTLING_FAILURES, later_failures
 from decmesh.metrics.judging.judgement import beyond
 from decmesh.sweep.runner import Sweep
@@ -172,6 +172,16 @@ class PlanRunner:
         undiluted = is_repeated and not self._fault_free["extended"].failed
         return longer if undiluted or not longer.complete else outcome
 
+    def expect_extensions(self, count: int) -> None:
+        """Add the work of `extend` in advance, so that a bar does not fall back near its end."""
+        self._work.expect(count * self._extension_ticks)
+
+    @property
+    def _extension_ticks(self) -> int:
+        """The work of a run, and of its repeat with the longest follow-up."""
+        subject = self._subject
+        return subject.ticks + settling_ends(subject.scenario, subject.ticks)[-1]
+
     def extend(self, plan: Plan) -> ExtendedResult:
         """Follow a plan that has passed until its motion settles. This is no run of the budget.
 
@@ -183,8 +193,7 @@ class PlanRunner:
         }
         allowed = self._allowed | (known - SETTLING_FAILURES)
         trial = ExtendedTrial(self._subject.scenario_of(plan), allowed)
-        ticks = trial.most_ticks
-        self._work.expect(ticks)
+        ticks = self._extension_ticks
         meter = self._work.start_run(ticks)
         runs = self._sweep.run(
             [trial._replace(meter=meter)], lambda *_: self._work.end_run(meter, ticks)
