@@ -278,8 +278,8 @@ def _notebook_bar(label: str, total: float) -> Iterator[WorkCount]:
 
     def redraw() -> None:
         nonlocal steps
-        if work.total > 0 and work.done * NOTEBOOK_STEPS >= (steps + 1) * work.total:
-            steps = int(work.done * NOTEBOOK_STEPS / work.total)
+        if work.total > 0 and (now := int(work.done * NOTEBOOK_STEPS / work.total)) != steps:
+            steps = now
             handle.update(render())
 
     work = WorkCount(total, redraw)

@@ -3,6 +3,9 @@
 One run can take minutes, as the follow-up of emulated chips does. It therefore gets a `TickMeter`:
 a counter in a mapped file, which workers and forks on this machine share with the bar. A run on
 another host counts when it has finished. No result depends on a meter.
+
+Only the run knows whether its follow-up is extended. It then adds the most that it may still
+simulate to the bar's total, and whatever it has not needed is removed when it ends.
 """
 
 import mmap
@@ -16,7 +19,8 @@ from tempfile import NamedTemporaryFile
 from typing import IO, Any
 
 METERS_MAX = 512
-COUNTER_BYTES = 8
+METER_BYTES = 16
+"""Two counters: the ticks so far, and the limit of an extended run."""
 REDRAW_S = 0.2
 SAMPLE_S = 0.5
 """The shortest time between two samples for the estimate of the time left."""
@@ -27,11 +31,11 @@ class TickMeter:
 
     def __init__(self, path: str | None = None, row: int = 0) -> None:
         self._path, self.row = path, row
-        memory = mmap.mmap(-1, METERS_MAX * COUNTER_BYTES)
+        memory = mmap.mmap(-1, METERS_MAX * METER_BYTES)
         if path is not None:
             with suppress(OSError, ValueError), open(path, "r+b") as file:  # noqa: PTH123
-                memory = mmap.mmap(file.fileno(), METERS_MAX * COUNTER_BYTES)
-        self._counters = memoryview(memory).cast("q")
+                memory = mmap.mmap(file.fileno(), METERS_MAX * METER_BYTES)
+        self._counters = memoryview(memory)[row * METER_BYTES :].cast("q")
         self.redraw: Callable[[], None] = lambda: None
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -41,11 +45,20 @@ class TickMeter:
     @property
     def ticks(self) -> int:
         """The count."""
-        return self._counters[self.row]
+        return self._counters[0]
 
     @ticks.setter
     def ticks(self, ticks: int) -> None:
-        self._counters[self.row] = ticks
+        self._counters[0] = ticks
+
+    @property
+    def limit_ticks(self) -> int:
+        """The count that an extended run can reach; 0 for any other run."""
+        return self._counters[1]
+
+    @limit_ticks.setter
+    def limit_ticks(self, ticks: int) -> None:
+        self._counters[1] = ticks
 
 
 _meter: ContextVar[TickMeter | None] = ContextVar("meter", default=None)
@@ -68,6 +81,13 @@ def count_ticks(ticks: int) -> None:
         meter.redraw()
 
 
+def expect_ticks(ticks: int) -> None:
+    """Report that the run in the enclosing `metered` is extended by up to so many ticks."""
+    if (meter := _meter.get()) is not None:
+        meter.limit_ticks = meter.ticks + ticks
+        meter.redraw()
+
+
 def redraw_bar() -> None:
     """Show the ticks that a fork has counted in the enclosing `metered`, while waiting for it."""
     if (meter := _meter.get()) is not None:
@@ -78,7 +98,7 @@ class WorkCount:
     """The finished and the expected work of one bar. Calling it adds finished work."""
 
     def __init__(self, total: float, on_change: Callable[[], object] = lambda: None) -> None:
-        self.total, self._on_change = total, on_change
+        self._total, self._on_change = total, on_change
         self._finished = self._highest = 0.0
         self._running: dict[TickMeter, int] = {}
         self._file: IO[bytes] | None = None
@@ -92,13 +112,19 @@ class WorkCount:
 
     def expect(self, amount: float) -> None:
         """Add work to the total. A negative amount removes work that is no longer needed."""
-        self.total += amount
+        self._total += amount
+
+    @property
+    def total(self) -> float:
+        """The expected work, with the running extensions. Another thread may read it."""
+        running = self._running.copy().items()
+        return self._total + sum(max(meter.limit_ticks - ticks, 0) for meter, ticks in running)
 
     @property
     def done(self) -> float:
         """The finished work and the ticks of the running meters. Another thread may read it."""
         finished = self._finished  # First, so that a run that ends now is not counted twice.
-        running = sum(min(meter.ticks, ticks) for meter, ticks in self._running.copy().items())
+        running = sum(_counted(meter, ticks) for meter, ticks in self._running.copy().items())
         self._highest = max(self._highest, finished + running)
         return min(self._highest, self.total)
 
@@ -111,7 +137,7 @@ class WorkCount:
         if row is None or (path := self._meters_path()) is None:
             return None
         meter = TickMeter(path, row)
-        meter.ticks, self._running[meter] = 0, ticks
+        meter.ticks, meter.limit_ticks, self._running[meter] = 0, 0, ticks
         return meter
 
     def start_local_run(self, ticks: int) -> TickMeter:
@@ -131,11 +157,22 @@ class WorkCount:
         self._running[meter] = ticks
         return meter
 
+    @contextmanager
+    def local_run(self, ticks: int) -> Iterator[None]:
+        """Count the block as a run of `start_local_run`. An exception leaves it unfinished."""
+        meter = self.start_local_run(ticks)
+        with metered(meter):
+            yield
+        self.end_run(meter, ticks)
+
     def end_run(self, meter: TickMeter | None, ticks: int) -> None:
         """Replace a meter by the finished work of its run."""
+        added = 0
         if meter is not None:
+            added = max(_counted(meter, ticks) - ticks, 0)
+            self.expect(added)
             self._running.pop(meter, None)
-        self(ticks)
+        self(ticks + added)
 
     def close(self) -> None:
         """Remove the file of the meters."""
@@ -149,12 +186,17 @@ class WorkCount:
         if self._file is None:
             try:
                 self._file = NamedTemporaryFile(prefix="decmesh-progress-")  # noqa: SIM115
-                self._file.write(bytes(METERS_MAX * COUNTER_BYTES))
+                self._file.write(bytes(METERS_MAX * METER_BYTES))
                 self._file.flush()
             except OSError:
                 self.close()
                 return None
         return self._file.name
+
+
+def _counted(meter: TickMeter, ticks: int) -> int:
+    """Return the work of a run whose share of the bar is `ticks`, unless it is extended."""
+    return min(meter.ticks, max(ticks, meter.limit_ticks))
 
 
 class TimeLeft:
