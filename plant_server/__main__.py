@@ -22,6 +22,7 @@ from plant_server.process.custom_endpoints import (
 )
 from plant_server.process.network import PlantNetwork
 from plant_server.process.runtime import PlantOptions, PlantRuntime, assemble
+from plant_server.process.stages import Stages
 from plant_server.process.zenoh_config import with_custom_config
 from plant_server.session.record import COMPLETE, FELL, STOPPED, Outcome, last_line
 from plant_server.session.step_check import check_steps
@@ -59,9 +60,16 @@ def main() -> int:
     try:
         stop_on_signals()
         from_launcher: SimpleQueue[str] = SimpleQueue()
-        lifeline = stop_at_end_of_input(from_launcher.put) if arguments.lifeline else None
+        stages = None if arguments.first_stage is None else Stages(arguments.first_stage)
+
+        def on_line(line: str) -> None:
+            if stages is None or not stages.receive(line):
+                from_launcher.put(line)
+
+        lifeline = stop_at_end_of_input(on_line) if arguments.lifeline else None
         scenario = load(arguments.scenario, arguments.set)
-        check_steps(scenario)
+        if stages is None:  # Otherwise the launcher has checked them for the stated duration.
+            check_steps(scenario)
         print_edit_note()
         if arguments.realtime_priority:
             priority.check_priority(in_realtime=scenario.realtime is not None)
@@ -80,6 +88,7 @@ def main() -> int:
             priority=arguments.realtime_priority,
             hot_plug=arguments.hot_plug,
             input_ended=lambda: lifeline is not None and lifeline.is_set(),
+            stages=stages,
         )
         return serve(scenario, options)
     except ScenarioError as error:
@@ -305,6 +314,7 @@ def _arguments() -> argparse.Namespace:
     )
     parser.add_argument(priority.FLAG, action="store_true", help=priority.HELP)
     parser.add_argument("--lifeline", action="store_true", help="exit when standard input closes")
+    parser.add_argument("--first-stage", type=int, help=argparse.SUPPRESS)  # For the launcher.
     return parser.parse_args()
 
 

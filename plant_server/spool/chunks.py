@@ -26,7 +26,7 @@ CHUNK_BYTES_MAX = SCENARIO_BYTES_MAX + BACKLOG_BYTES_MAX
 """A longer chunk is corrupt: the writer ends a chunk after a record as large as a scenario."""
 WRITE_EVERY_S = 1.0
 CLOSE_WITHIN_S = 5.0
-"""The time that `close` and `wait_for_disk` wait for the disk."""
+"""The time that `close`, `flush` and `wait_for_disk` wait for the disk."""
 POLL_S = 0.002
 _HEADER = struct.Struct("<4sII")
 MAGIC = b"DECM"
@@ -66,10 +66,18 @@ class ChunkWriter:
         if backlog_bytes > self._backlog_bytes_max:
             self.error = OSError(errno.EAGAIN, "the disk is too slow")
 
+    def flush(self) -> None:
+        """Wait until a reader finds all records; a timeout stops the writing."""
+        self._wake.set()
+        self._wait_for_backlog(0)
+
     def wait_for_disk(self) -> None:
         """Wait until at most a quarter of the backlog is in use; a timeout stops the writing."""
+        self._wait_for_backlog(BACKLOG_BYTES_MAX // 4)
+
+    def _wait_for_backlog(self, bytes_max: int) -> None:
         until_s = time.monotonic() + CLOSE_WITHIN_S
-        while self.error is None and self._put_bytes - self._taken_bytes > BACKLOG_BYTES_MAX // 4:
+        while self.error is None and self._put_bytes - self._taken_bytes > bytes_max:
             if time.monotonic() > until_s:
                 self.error = OSError(errno.EAGAIN, "the disk is too slow")
             time.sleep(POLL_S)

@@ -1,11 +1,14 @@
 """The own run of a scenario with external programs, which needs processes.
 
 A program cannot be repeated in-process, so its run and the follow-up are one long run, which is
-cut afterwards. No journal stores the result, because no digest covers a program.
+cut afterwards. The processes wait while a stage is judged, and continue if the follow-up is
+extended. No journal stores the result, because no digest covers a program.
 """
 
 import time
+from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -14,9 +17,9 @@ from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.failure import writing
 from decmesh.launch.machine_errors import machine_checked
 from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
-from decmesh.launch.run import run as launch
+from decmesh.launch.staged_run import StagedRun, staged_run
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.durations import longest_test_ticks
+from decmesh.metrics.judging.durations import longest_test_ticks, settling_ends
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.results import open_spool
 from decmesh.progress import TickBar, err
@@ -26,12 +29,13 @@ from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
 from decmesh.recording.time_range import EXCERPT, TimeRange
 from decmesh.recording.trajectory import Trajectory
-from decmesh.scenario.lengthening import lengthened
+from decmesh.scenario.lengthening import can_last, lengthened
+from decmesh.work_count import count_ticks
 from plant_server.session.record import COMPLETE, NATURAL_ENDINGS
 from plant_server.session.remaining_commands import REMAINING
 from protocol.process.exit_codes import ExitCode
 from protocol.process.start_hints import JSON_PROGRAM_HINT
-from protocol.robot.scenario import ConflictError, Scenario, ScenarioError
+from protocol.robot.scenario import Scenario, ScenarioError
 
 TIMEOUT_S = 60.0
 """The time that a board has to answer in a tick. A test must not wait for ever."""
@@ -48,69 +52,94 @@ class _BoardError(Exception):
 
 
 @machine_checked()
-def run_in_processes(run: OwnRun, folder: Path, deadline: float | None, bar: TickBar) -> JudgedRun:
+def run_in_processes(run: OwnRun, folder: Path, deadline: float | None) -> JudgedRun:
     """Judge a scenario's own run, with temporary files in `folder`.
 
     Raises `TimeLimitError` after a `deadline` of `time.monotonic`, and `FailedError` if the
     processes fail for a reason other than a board.
     """
-    try:
-        longest = lengthened(run.scenario, longest_test_ticks(run.scenario))
-    except ConflictError:  # The follow-up reports this.
-        longest = run.scenario
+    scenario = run.scenario
+    first_ticks = longest_test_ticks(scenario)
+    ends = [first_ticks, *settling_ends(scenario, scenario.run.ticks, first_ticks)]
+    last_ticks = max((end for end in ends if can_last(scenario, end)), default=None)
+    longest = scenario if last_ticks is None else lengthened(scenario, last_ticks)
     with writing(folder):
         directory = TemporaryDirectory(prefix="run-", dir=folder)
     with directory as name:
+        supervisor = _Supervisor(scenario, first_ticks, deadline)
+        options = ["--patience", f"{TIMEOUT_S:g}s"]
         try:
-            source = _record(longest, Path(name), deadline, bar)
+            with staged_run(longest, first_ticks, Path(name), supervisor.watch, options) as staged:
+                analysis = _analysis(run, partial(supervisor.recorded, staged))
+                return JudgedRun.of(analysis, own_numbers(analysis))
         except _BoardError as error:
             return JudgedRun.crashed(str(error))
-        analysis = _analysis(run, source)
-        return JudgedRun.of(analysis, own_numbers(analysis))
 
 
-def _record(scenario: Scenario, folder: Path, deadline: float | None, bar: TickBar) -> RecordSource:
-    started_s = time.monotonic()
-    rejections: list[str] = []
+class _Supervisor:
+    """Waits for the stages of a run, and ends a wait that has no prospect."""
 
-    def check_progress() -> None:
-        if rejections:
-            raise _BoardError(rejections[0])
+    def __init__(self, scenario: Scenario, first_ticks: int, deadline: float | None) -> None:
+        self._programs, self._first_ticks = scenario.rig.commands, first_ticks
+        self._started_s, self._deadline = time.monotonic(), deadline
+        self._bar = TickBar(lambda ticks: count_ticks(int(ticks)))
+        self._extended: StagedRun | None = None
+        self._rejections: list[str] = []
+        self.watch = LaunchWatch(
+            self._bar,
+            err.print_line,
+            on_poll=self._check_progress,
+            on_rejection=self._rejections.append,
+        )
+
+    def recorded(self, staged: StagedRun, ticks: int) -> RecordSource:
+        """Return the spool once it has so many ticks, or the run has ended."""
+        if ticks > self._first_ticks:
+            self._extended = staged
+        try:
+            code = staged.record_until(ticks) or ExitCode.OK
+        except RunFailedError as error:
+            if error.code != ExitCode.PEER_LOST:
+                raise
+            raise _BoardError(f"{error} before the run began") from error
+        folder = staged.processes.folder
+        if (source := open_spool(folder)) is None or code < 0 or code == ExitCode.NO_OUTPUT:
+            line = f"the plant ended with code {code}, and {folder / SPOOL} is incomplete"
+            raise RunFailedError(code if code > ExitCode.OK else ExitCode.PEER_LOST, line)
+        return source
+
+    def _check_progress(self) -> None:
+        if self._rejections:
+            self._end_blocked_run(self._rejections.pop(0))
         now_s = time.monotonic()
-        if deadline is not None and now_s >= deadline:
+        if self._deadline is not None and now_s >= self._deadline:
             raise TimeLimitError
         # The plant waits for a board that has not enrolled, whatever its timeout.
-        if not bar.tick and now_s - started_s > START_TIMEOUT_S:
-            programs = ", ".join(scenario.rig.commands)
+        if not self._bar.tick and now_s - self._started_s > START_TIMEOUT_S:
             raise _BoardError(
-                f"the run did not begin within {START_TIMEOUT_S:g} s; check that the program"
-                f" of {programs} enrols, with decmesh conform; {JSON_PROGRAM_HINT}"
+                f"the run did not begin within {START_TIMEOUT_S:g} s; check that the program of"
+                f" {', '.join(self._programs)} enrols, with decmesh conform; {JSON_PROGRAM_HINT}"
             )
 
-    watch = LaunchWatch(bar, err.print_line, on_poll=check_progress, on_rejection=rejections.append)
-    options = ["--patience", f"{TIMEOUT_S:g}s"]
-    try:
-        code = launch(scenario, folder, twin=False, watch=watch, plant_options=options)
-    except RunFailedError as error:
-        if error.code != ExitCode.PEER_LOST:
-            raise
-        raise _BoardError(f"{error} before the run began") from error
-    if (source := open_spool(folder)) is None or code < 0 or code == ExitCode.NO_OUTPUT:
-        line = f"the plant ended with code {code}, and {folder / SPOOL} is incomplete"
-        raise RunFailedError(code if code > ExitCode.OK else ExitCode.PEER_LOST, line)
-    return source
+    def _end_blocked_run(self, rejection: str) -> None:
+        """Fail the run. In an extension, the program only ends the evidence, as if it had hung."""
+        involved = [joint for joint in self._programs if joint in rejection.split()]
+        if self._extended is None or not involved:
+            raise _BoardError(rejection)
+        for joint in involved:
+            self._extended.processes.children.kill(joint)
 
 
-def _analysis(run: OwnRun, source: RecordSource) -> RunAnalysis:
+def _analysis(run: OwnRun, recorded: Callable[[int], RecordSource]) -> RunAnalysis:
     def continued(ticks: int) -> Trajectory:
-        longer = _as_run_of(lengthened(run.scenario, ticks), source).trajectory
+        longer = _as_run_of(lengthened(run.scenario, ticks), recorded(ticks)).trajectory
         if longer.ending not in NATURAL_ENDINGS:
             raise ScenarioError(f"it ended early ({longer.ending})")
-        if longer.ending == COMPLETE and longer.ticks < ticks:
+        if longer.ending == COMPLETE and longer.ticks < ticks and not any(longer.lost):
             raise ScenarioError(f"the scenario cannot last {ticks * longer.tick_s:g} s")
         return longer
 
-    recording = _as_run_of(run.scenario, source)
+    recording = _as_run_of(run.scenario, recorded(run.scenario.run.ticks))
     return RunAnalysis(
         recording, follow_up=FollowUpPolicy.TEST, allow=run.allow, continued=continued
     )
@@ -124,4 +153,5 @@ def _as_run_of(scenario: Scenario, source: RecordSource) -> Recording:
         recording.trajectory, scenario=scenario, ending=COMPLETE if ending == EXCERPT else ending
     )
     facts = {name: value for name, value in recording.facts.items() if name != REMAINING}
-    return replace(recording, trajectory=run, epochs=epochs(run), facts=facts)
+    complete = recording.complete or ending == EXCERPT  # The spool of a paused run has no outcome.
+    return replace(recording, trajectory=run, epochs=epochs(run), facts=facts, complete=complete)

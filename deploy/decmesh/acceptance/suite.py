@@ -18,7 +18,7 @@ from decmesh.failure import writing
 from decmesh.metrics.failsafe import RULES_ADVICE
 from decmesh.metrics.judging.durations import longest_test_ticks
 from decmesh.metrics.judging.judgement import Status
-from decmesh.progress import TickBar, progress
+from decmesh.progress import progress
 from decmesh.scenario.writing import scenario_text
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.finding_folder import FindingFolder
@@ -79,12 +79,12 @@ class Suite:
     def _run_in_processes(self, runs: Sequence[OwnRun], work: WorkCount) -> bool:
         """Run on this machine, which has the programs. Each run uses all cores."""
         for run in runs:
-            spec, bar = self._specs[run.number], TickBar(work)
+            spec = self._specs[run.number]
             try:
-                result = run_in_processes(run, self._sweep.folder, self._sweep.deadline, bar)
+                with work.local_run(_own_ticks(spec)):
+                    result = run_in_processes(run, self._sweep.folder, self._sweep.deadline)
             except TimeLimitError:
                 return False
-            bar(_own_ticks(spec))
             self._add_own_run(spec, result)
         return True
 
@@ -184,7 +184,7 @@ class Suite:
 
 
 def _own_ticks(spec: Specification) -> int:
-    """Return the most work of a scenario's own run. An in-process follow-up repeats that run."""
+    """Return the most work of an own run without extension. An in-process follow-up repeats it."""
     return longest_test_ticks(spec.scenario) + (0 if spec.has_programs else spec.scenario.run.ticks)
 
 

@@ -1,6 +1,7 @@
 """Runs a scenario, as separate processes or in-process, and writes its spool to a folder."""
 
 from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
@@ -71,6 +72,27 @@ def run(
                 Processes(placed, folder, watch, plant_options, hosts=hosts) as processes,
             ):
                 return processes.wait()
+    spool = placement.spool
+    with (
+        on_free_ports(scenario, folder, watch, placement, by_hand=by_hand) as placed,
+        start(placed, folder, watch, plant_options, by_hand=by_hand, spool=spool) as processes,
+    ):
+        if by_hand:
+            for line in _start_lines(processes):
+                watch.on_line(line)
+        return processes.wait()
+
+
+@contextmanager
+def on_free_ports(
+    scenario: Scenario,
+    folder: Path,
+    watch: LaunchWatch,
+    placement: Placement = ANYWHERE,
+    *,
+    by_hand: bool = False,
+) -> Iterator[Scenario]:
+    """Claim ports on this machine, and yield the scenario with them. Raises `RunFailedError`."""
     if not by_hand:
         _reject_remote_boards(scenario)
     spool = placement.spool
@@ -78,13 +100,7 @@ def run(
         with claim(scenario, spool.parent if spool else folder, by_hand=by_hand) as placed:
             if (free := placed.rig.base_port) != scenario.rig.base_port:
                 _report_move(scenario, free, placement, watch, by_hand=by_hand)
-            with start(
-                placed, folder, watch, plant_options, by_hand=by_hand, spool=spool
-            ) as processes:
-                if by_hand:
-                    for line in _start_lines(processes):
-                        watch.on_line(line)
-                return processes.wait()
+            yield placed
     except NoPortsError as error:
         raise RunFailedError(ExitCode.NO_NETWORK, str(error)) from error
 
