@@ -1,8 +1,9 @@
-"""The starter board with an error in its frames: `python faulty_hip.py BOARD.json ERROR`.
+"""The starter board with an error in its frames: `python faulty_hip.py BOARD.json ERROR[@TICK]`.
 
-All errors begin in `FIRST_TICK`, by which the native loops are running.
+By default, errors begin in `FIRST_TICK`, by which the native loops are running.
 """
 
+import os
 import sys
 import time
 
@@ -22,15 +23,20 @@ CHANGES = {
 
 
 def main():
-    error, encode, step = sys.argv.pop(), hip_board.encode, hip_board.Node.step_if_ready
+    error, _, tick = sys.argv.pop().partition("@")
+    first_tick = int(tick or FIRST_TICK)
+    encode, step = hip_board.encode, hip_board.Node.step_if_ready
     kind, changes = CHANGES.get(error, (None, {}))
 
     def faulty_encode(frame):
-        is_faulty = type(frame) is kind and frame.tick >= FIRST_TICK
+        is_faulty = type(frame) is kind and frame.tick >= first_tick
         return encode(frame._replace(**changes) if is_faulty else frame)
 
     def slow_step(node):
-        if node.pending is not None and node.pending.tick == FIRST_TICK and is_due:
+        is_first_tick = node.pending is not None and node.pending.tick == first_tick
+        if is_first_tick and error == "exit":
+            os._exit(1)
+        if is_first_tick and is_due:
             is_due.clear()
             node.to_plant.put(b"stray bytes")
             node.to_knee.put(b"stray bytes")

@@ -6,7 +6,6 @@ extended. No journal stores the result, because no digest covers a program.
 """
 
 import time
-from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -35,7 +34,9 @@ from plant_server.session.record import COMPLETE, NATURAL_ENDINGS
 from plant_server.session.remaining_commands import REMAINING
 from protocol.process.exit_codes import ExitCode
 from protocol.process.start_hints import JSON_PROGRAM_HINT
+from protocol.robot.events import BoardFault
 from protocol.robot.scenario import Scenario, ScenarioError
+from protocol.robot.states import FaultCode
 
 TIMEOUT_S = 60.0
 """The time that a board has to answer in a tick. A test must not wait for ever."""
@@ -70,79 +71,85 @@ def run_in_processes(run: OwnRun, folder: Path, deadline: float | None) -> Judge
         options = ["--patience", f"{TIMEOUT_S:g}s"]
         try:
             with staged_run(longest, first_ticks, Path(name), supervisor.watch, options) as staged:
-                analysis = _analysis(run, partial(supervisor.recorded, staged))
+                analysis = RunAnalysis(
+                    _as_run_of(scenario, _recorded(staged, scenario.run.ticks)),
+                    follow_up=FollowUpPolicy.TEST,
+                    allow=run.allow,
+                    continued=partial(supervisor.continued, staged),
+                )
                 return JudgedRun.of(analysis, own_numbers(analysis))
         except _BoardError as error:
             return JudgedRun.crashed(str(error))
 
 
 class _Supervisor:
-    """Waits for the stages of a run, and ends a wait that has no prospect."""
+    """Watches the stages of a run, and ends it if waiting cannot help or the time is up."""
 
     def __init__(self, scenario: Scenario, first_ticks: int, deadline: float | None) -> None:
-        self._programs, self._first_ticks = scenario.rig.commands, first_ticks
+        self._scenario, self._first_ticks = scenario, first_ticks
         self._started_s, self._deadline = time.monotonic(), deadline
         self._bar = TickBar(lambda ticks: count_ticks(int(ticks)))
-        self._extended: StagedRun | None = None
         self._rejections: list[str] = []
         self.watch = LaunchWatch(
-            self._bar,
-            err.print_line,
-            on_poll=self._check_progress,
-            on_rejection=self._rejections.append,
+            self._bar, self._log, on_poll=self._check_progress, on_rejection=self._rejections.append
         )
 
-    def recorded(self, staged: StagedRun, ticks: int) -> RecordSource:
-        """Return the spool once it has so many ticks, or the run has ended."""
-        if ticks > self._first_ticks:
-            self._extended = staged
+    def continued(self, staged: StagedRun, ticks: int) -> Trajectory:
+        """Return the run with so many ticks, or up to a fall or the loss of a board."""
+        scenario = lengthened(self._scenario, ticks)
         try:
-            code = staged.record_until(ticks) or ExitCode.OK
-        except RunFailedError as error:
-            if error.code != ExitCode.PEER_LOST:
+            longer = _as_run_of(scenario, _recorded(staged, ticks)).trajectory
+        except _BoardError as error:
+            if ticks <= self._first_ticks:
                 raise
-            raise _BoardError(f"{error} before the run began") from error
-        folder = staged.processes.folder
-        if (source := open_spool(folder)) is None or code < 0 or code == ExitCode.NO_OUTPUT:
-            line = f"the plant ended with code {code}, and {folder / SPOOL} is incomplete"
-            raise RunFailedError(code if code > ExitCode.OK else ExitCode.PEER_LOST, line)
-        return source
-
-    def _check_progress(self) -> None:
-        if self._rejections:
-            self._end_blocked_run(self._rejections.pop(0))
-        now_s = time.monotonic()
-        if self._deadline is not None and now_s >= self._deadline:
-            raise TimeLimitError
-        # The plant waits for a board that has not enrolled, whatever its timeout.
-        if not self._bar.tick and now_s - self._started_s > START_TIMEOUT_S:
-            raise _BoardError(
-                f"the run did not begin within {START_TIMEOUT_S:g} s; check that the program of"
-                f" {', '.join(self._programs)} enrols, with decmesh conform; {JSON_PROGRAM_HINT}"
-            )
-
-    def _end_blocked_run(self, rejection: str) -> None:
-        """Fail the run. In an extension, the program only ends the evidence, as if it had hung."""
-        involved = [joint for joint in self._programs if joint in rejection.split()]
-        if self._extended is None or not involved:
-            raise _BoardError(rejection)
-        for joint in involved:
-            self._extended.processes.children.kill(joint)
-
-
-def _analysis(run: OwnRun, recorded: Callable[[int], RecordSource]) -> RunAnalysis:
-    def continued(ticks: int) -> Trajectory:
-        longer = _as_run_of(lengthened(run.scenario, ticks), recorded(ticks)).trajectory
+            staged.stop()
+            return _failing_at_end(_as_run_of(scenario, _recorded(staged, ticks)), str(error))
         if longer.ending not in NATURAL_ENDINGS:
             raise ScenarioError(f"it ended early ({longer.ending})")
         if longer.ending == COMPLETE and longer.ticks < ticks and not any(longer.lost):
             raise ScenarioError(f"the scenario cannot last {ticks * longer.tick_s:g} s")
         return longer
 
-    recording = _as_run_of(run.scenario, recorded(run.scenario.run.ticks))
-    return RunAnalysis(
-        recording, follow_up=FollowUpPolicy.TEST, allow=run.allow, continued=continued
-    )
+    def _log(self, line: str) -> None:
+        if not self._rejections:  # Later lines only report the stop that follows a rejection.
+            err.print_line(line)
+
+    def _check_progress(self) -> None:
+        if self._rejections:
+            raise _BoardError(self._rejections[0])
+        now_s = time.monotonic()
+        if self._deadline is not None and now_s >= self._deadline:
+            raise TimeLimitError
+        # The plant waits for a board that has not enrolled, whatever its timeout.
+        if not self._bar.tick and now_s - self._started_s > START_TIMEOUT_S:
+            programs = ", ".join(self._scenario.rig.commands)
+            raise _BoardError(
+                f"the run did not begin within {START_TIMEOUT_S:g} s; check that the program"
+                f" of {programs} enrols, with decmesh conform; {JSON_PROGRAM_HINT}"
+            )
+
+
+def _recorded(staged: StagedRun, ticks: int) -> RecordSource:
+    """Return the spool once it has so many ticks, or the run has ended."""
+    try:
+        code = staged.record_until(ticks) or ExitCode.OK
+    except RunFailedError as error:
+        if error.code != ExitCode.PEER_LOST:
+            raise
+        raise _BoardError(f"{error} before the run began") from error
+    if (source := open_spool(staged.folder)) is None or code < 0 or code == ExitCode.NO_OUTPUT:
+        line = f"the plant ended with code {code}, and {staged.folder / SPOOL} is incomplete"
+        raise RunFailedError(code if code > ExitCode.OK else ExitCode.PEER_LOST, line)
+    return source
+
+
+def _failing_at_end(blocked: Recording, rejection: str) -> Trajectory:
+    """Count a rejected frame in the added time as an error of the program that it concerns."""
+    run, words = blocked.trajectory, rejection.split()
+    joint = max(run.scenario.rig.commands, key=lambda each: each in words)
+    cause = f"an invalid frame: {rejection}"
+    fault = BoardFault(run.joints.index(joint), FaultCode.CONTROLLER_NO_TORQUE, cause)
+    return replace(run, events=[*run.events, (run.end_tick, fault)], ending=COMPLETE)
 
 
 def _as_run_of(scenario: Scenario, source: RecordSource) -> Recording:

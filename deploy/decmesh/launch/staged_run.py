@@ -21,19 +21,26 @@ class StagedRun:
     """The processes of a run that pauses between its stages."""
 
     def __init__(self, processes: Processes, ticks: int) -> None:
-        self.processes, self._ticks = processes, ticks
+        self._processes, self._ticks = processes, ticks
+        self.folder = processes.folder
 
     def record_until(self, ticks: int) -> int | None:
         """Wait until the spool has so many ticks. If the run has ended, return its exit code.
 
         Raises `RunFailedError` if the run cannot begin.
         """
-        processes = self.processes
+        processes = self._processes
         if (code := processes.wait_for_pause()) is not None or ticks <= self._ticks:
             return code
         self._ticks = ticks
         processes.end_pause(f"continue {ticks + MARGIN_TICKS}")
         return processes.wait_for_pause()
+
+    def stop(self) -> None:
+        """End a run whose tick is blocked, and wait until the plant has closed its spool."""
+        children = self._processes.children
+        children.by_name[PLANT].process.terminate()
+        children.wait(PLANT, FINISH_TIMEOUT_S)
 
 
 @contextmanager
