@@ -1,11 +1,11 @@
 """The work behind a progress bar, and the estimate of the time left."""
 
 import pickle
-from contextlib import closing
+from contextlib import closing, suppress
 
 import pytest
 
-from decmesh.work_count import TimeLeft, WorkCount, count_ticks, metered
+from decmesh.work_count import TimeLeft, WorkCount, count_ticks, expect_ticks, metered
 
 
 @pytest.fixture
@@ -28,6 +28,28 @@ def test_unfinished_runs_count_up_to_their_share(work):
     assert work.done == 500
     work.end_run(second, 400)
     work.start_run(200)
+    assert work.done == 500
+
+
+def test_an_extension_adds_its_most_work_and_returns_the_rest(work):
+    meter = work.start_run(400)
+    in_worker(meter, 400)
+    with metered(pickle.loads(pickle.dumps(meter))):  # noqa: S301
+        expect_ticks(3000)
+        count_ticks(700)
+    assert (work.done, work.total) == (1100, 4000)
+    work.end_run(meter, 400)
+    assert (work.done, work.total) == (1100, 1700)
+    in_worker(work.start_run(600), 900)  # It reuses the counters.
+    assert (work.done, work.total) == (1700, 1700)
+
+
+def test_an_interrupted_local_run_is_not_finished(work):
+    with work.local_run(400):
+        count_ticks(100)
+    with suppress(KeyboardInterrupt), work.local_run(600):
+        count_ticks(100)
+        raise KeyboardInterrupt
     assert work.done == 500
 
 
