@@ -37,7 +37,14 @@ STUDY, TUNE, STRESS = "study paper --vary link.loss=0,0.1,0.2,0.3", "tune paper"
 WHOLE_BATCHES = f"{STUDY} --seeds 50", TUNE, STRESS
 SMALL_BATCHES = f"{STUDY} --seeds 5", f"{TUNE} --gains damping", f"{STRESS} --runs 60"
 BATCH_GOAL, STRESS_GOAL = 8, 10
-OUTPUTS = {"run": "run", "paper": "paper", "study": "study", "stress": "stress", "tune": "t.toml"}
+OUTPUTS = {
+    "run": "run",
+    "paper": "paper",
+    "study": "study",
+    "stress": "stress",
+    "test": "test",
+    "tune": "t.toml",
+}
 """The `--out` of each command that has one."""
 MEASURED = (TWIN, "run paper", "replay run", "export run --to parquet", "report run", LIVE)
 """The commands that read a recording use the latest run, in the folder `run`."""
@@ -57,11 +64,11 @@ class Checkout:
         self.folder = Path(self._folder.name)
         self._log = self.folder / "stderr.log"
 
-    def timed(self, command: str) -> Figures:
+    def timed(self, command: str, exit_code: int = 0) -> Figures:
         """Measure a command from its start to its exit. The CPU time includes its children."""
         with self._start(command) as process:
             began, began_cpu_s = time.perf_counter(), _children_cpu_s()
-            self._wait(process)
+            self._wait(process, exit_code)
             elapsed_s = time.perf_counter() - began
         return {"seconds": elapsed_s, "cpu_s": _children_cpu_s() - began_cpu_s}
 
@@ -94,9 +101,9 @@ class Checkout:
                 text=True,
             )
 
-    def _wait(self, process: subprocess.Popen[str]) -> None:
+    def _wait(self, process: subprocess.Popen[str], exit_code: int = 0) -> None:
         process.communicate()
-        if process.returncode:
+        if process.returncode != exit_code:
             raise ChildFailedError(f"exit code {process.returncode}: {self._log.read_text()}")
 
 

@@ -113,6 +113,7 @@ KINDS = {
     "s_per_s": Kind("s of the wall per s of the body", 3),
     "runs_to_failure": Kind("runs until the first failure", 1),
     "searches_without_failure": Kind("searches that found none", 0),
+    "scenarios": Kind("scenarios", 0),
     "outcomes_crc": Kind("checksum of the outcomes, equal to the baseline's", 0),
     "shown_share": Kind("share of it until 80 % of the failing rows are shown (goal: 0.03)", 3),
     "ratio": Kind("ratio", 2, more_is_better=True),
