@@ -313,9 +313,14 @@ def _arguments() -> argparse.Namespace:
         help="JSON5 file with additional Zenoh settings, such as a router to connect to",
     )
     parser.add_argument(priority.FLAG, action="store_true", help=priority.HELP)
-    parser.add_argument("--lifeline", action="store_true", help="exit when standard input closes")
-    parser.add_argument("--first-stage", type=int, help=argparse.SUPPRESS)  # For the launcher.
+    _add_launcher_arguments(parser)
     return parser.parse_args()
+
+
+def _add_launcher_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the options that need a launcher on standard input."""
+    parser.add_argument("--lifeline", action="store_true", help="exit when standard input closes")
+    parser.add_argument("--first-stage", type=int, help=argparse.SUPPRESS)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 """`decmesh test` with external programs, and the built-in board that is started in their place."""
 
 import json
+import re
 import shlex
 import sys
 
@@ -16,6 +17,7 @@ from tests.system.test_plant_command import rig, start_plant  # noqa: F401 - a f
 
 pytestmark = pytest.mark.slow
 
+FOLLOWED = re.compile(r"(?<=followed up for )\d+")
 # The long tick keeps the 20 s of a follow-up short.
 SHORT = {"run.duration_s": 1, "run.tick_ms": 5, "require": ["energy_j <= 40", "fell == 0"]}
 
@@ -34,7 +36,9 @@ def test_the_built_in_board_as_a_program_gets_the_in_process_result(tmp_path, ev
     result = api.test("paper", set={**settings, "board.hip.command": BUILT_IN}, out=tmp_path / "b")
     assert result.status == status
     for check, reference in zip(result.checks, expected.checks, strict=True):
-        assert check.message.replace(" in processes", "") == reference.message
+        # The follow-up of a program ends as soon as its sway does not grow.
+        message = FOLLOWED.sub("", check.message).replace(" in processes", "")
+        assert message == FOLLOWED.sub("", reference.message)
         assert (check.status, check.reasons) == (reference.status, reference.reasons)
         assert check.explain is None
 
