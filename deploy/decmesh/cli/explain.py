@@ -168,8 +168,21 @@ def _recording(path: Path, controllers: Path | None) -> "tuple[Outcome, FailedRu
     return recorded, failed
 
 
+def _repeat_all(failed: "FailedRun") -> "Outcome | None":
+    ticks = _repeat_ticks(failed)
+    with progress("verdict", ticks, "left at most", threaded=False) as work, work.local_run(ticks):
+        return failed.repeat(failed.factors.all)
+
+
+def _repeat_ticks(failed: "FailedRun") -> int:
+    """Return the most work of a run and its follow-up, unless that is extended."""
+    from decmesh.metrics.judging.durations import longest_test_ticks
+
+    return failed.scenario.run.ticks + longest_test_ticks(failed.scenario)
+
+
 def _repeated(failed: "FailedRun") -> "Outcome":
-    outcome = failed.repeat(failed.factors.all)
+    outcome = _repeat_all(failed)
     if outcome is None:
         line = "no scenario can express the events of this run; inspect it with decmesh report"
         raise FailedError(ExitCode.FAILED, line)
@@ -180,7 +193,7 @@ def _with_follow_up(failed: "FailedRun", outcome: "Outcome") -> "FailedRun":
     if outcome.later_s is None:
         return failed
     longer = failed.lengthened(outcome.later_s)
-    repeat, run = longer.repeat(longer.factors.all), longer.scenario.run
+    repeat, run = _repeat_all(longer), longer.scenario.run
     if repeat is None or outcome.failures[0] not in repeat.failures:
         return failed
     log(f"the failure is in the follow-up, so each repeat lasts {run.ticks * run.tick_s:.9g} s")
@@ -190,12 +203,13 @@ def _with_follow_up(failed: "FailedRun", outcome: "Outcome") -> "FailedRun":
 def _search(failed: "FailedRun", outcome: "Outcome", runs: int) -> "CauseSearch":
     from decmesh.tolerance.explanation.search import CauseSearch
 
-    with progress("explain", runs, "left at most", threaded=False) as advance:
+    ticks = _repeat_ticks(failed)
+    with progress("explain", runs * ticks, "left at most", threaded=False) as work:
 
         def repeat(selection: "Selection") -> "Outcome | None":
-            advance(1)
             free_finished_runs()
-            return failed.repeat(selection)
+            with work.local_run(ticks):
+                return failed.repeat(selection)
 
         factors = failed.factors
         search = CauseSearch(factors.events, outcome.failures[0], repeat, runs, factors.errors)

@@ -4,14 +4,15 @@
 2. Only a large growth counts in it. A small one of the first stage stands only for as long as the
    longer stages show it too.
 3. After the last stage, a sway that does not rise passes up to its `limit_rad`.
-4. A slow robot's last stage is the first in which its sway does not rise.
+4. A slow robot's last stage is the first in which its sway neither rises nor has grown since the
+   previous stage. With elections, a growing sway can pause for a quarter.
 5. An error of custom code ends the evidence. The verdict up to that tick stands.
 6. A drift without an end makes any robot lean further and further, so it gets no extension.
 """
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from math import degrees
+from math import degrees, inf
 
 from msgspec import structs
 
@@ -20,9 +21,10 @@ from decmesh.metrics.judging.follow_up import FollowUp, followed_s
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from decmesh.metrics.judging.verdicts import fall_verdicts, sway_verdicts
 from decmesh.metrics.posture.growing_sway import LARGE_RAD
-from decmesh.metrics.posture.settling import NOISY_RAD, SMALL_RAD, Sway, final_sway, is_noisy
+from decmesh.metrics.posture.settling import NOISY_RAD, RISE, SMALL_RAD, Sway, final_sway, is_noisy
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import Trajectory
+from decmesh.work_count import expect_ticks
 from plant_server.session.record import COMPLETE
 from protocol.process.streams import one_line
 
@@ -36,7 +38,10 @@ def extended(
     is_slow: bool,
 ) -> FollowUp:
     """Continue the follow-up of a run to each of the `ends` in turn, until its sway is decided."""
+    earlier_deg = inf
     for end in ends:
+        if (reached := run.end_tick + round(found.simulated_s / run.tick_s)) < end:
+            expect_ticks(ends[-1] - reached)
         longer, error = _before_error(longer_run(end))
         found = structs.replace(found, simulated_s=followed_s(run, longer))
         if _has_endless_drift(longer.trajectory):
@@ -52,8 +57,10 @@ def extended(
         sway = final_sway(longer.trajectory, longer.samples, may_precede=is_last)
         if sway is not None and sway.has_settled:
             return found
-        if is_last or (is_slow and sway is not None and not sway.is_rising):
+        may_grow = sway is None or sway.is_rising or sway.size_deg > RISE * earlier_deg
+        if is_last or (is_slow and not may_grow):
             return _at_limit(found, sway, is_early=not is_last)
+        earlier_deg = inf if sway is None else sway.size_deg
     return found
 
 
