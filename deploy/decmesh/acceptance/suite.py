@@ -8,6 +8,7 @@ from time import monotonic
 from typing import Any
 
 from decmesh.acceptance.checks import claim_check, late_failure_check, own_checks, untested_checks
+from decmesh.acceptance.loop_note import unstable_loop_notes
 from decmesh.acceptance.process_run import TimeLimitError, run_in_processes
 from decmesh.acceptance.results import Check, Part, TestResult
 from decmesh.acceptance.runs import ADVISES_RULES, OwnRun
@@ -114,6 +115,8 @@ class Suite:
             self._notes += [f"{spec.name}: {note}" for note in result.follow_up.notes or ()]
         for check in own_checks(spec, result, file):
             self._add(spec, check)
+        if self._checks[spec, "run"].status is Status.PASS:
+            self._notes += [f"{spec.name}: {note}" for note in unstable_loop_notes(spec.scenario)]
         if any(reason.status is Status.FAIL for reason in reasons):
             self._failed.add(spec)
             self._conclude(spec, "the scenario's own run fails")

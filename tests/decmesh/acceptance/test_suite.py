@@ -117,3 +117,13 @@ def test_two_legs_get_the_rounds_that_the_slower_leg_needs(tmp_path: Path) -> No
     result = test(file, out=tmp_path / "out", workers=1)
     assert statuses(result) == ["pass"]
     assert "election.rounds=4" in str(result)
+
+
+@pytest.mark.parametrize(("initial_deg", "status"), [(0, "pass"), (1, "fail")])
+def test_an_unstable_loop_gets_a_note_if_it_passes(
+    tmp_path: Path, initial_deg: int, status: str
+) -> None:
+    settings = {"board.*.initial_deg": initial_deg, "board.ankle.servo.ki_per_s": 3}
+    result = test("paper", set=settings | {"run.duration_s": 1}, out=tmp_path, workers=1)
+    assert statuses(result) == [status]
+    assert any("not stable with elections" in note for note in result.notes) == (status == "pass")
