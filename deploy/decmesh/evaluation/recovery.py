@@ -14,6 +14,7 @@ from decmesh.evaluation.stance import STANCE_TOLERANCES, stance_states
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.obstacles import INCIDENTAL
 from decmesh.metrics.judging import gates
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.recording.trajectory import Simulation, Trajectory
@@ -90,7 +91,7 @@ def run_until_recovered(
                 matches = 0
             elif _is_settled(analysis):
                 return analysis
-    return RunAnalysis(simulation.finish())
+    return RunAnalysis(simulation.finish(), follow_up=FollowUpPolicy.REQUIREMENTS)
 
 
 def _first_checkpoint(scenario: Scenario, end_tick: int, expected: Checkpoints) -> int:

@@ -32,7 +32,7 @@ from decmesh.metrics.network.plant_stalls import StallLoss, stall_losses
 from decmesh.metrics.network.plugs import PlugTiming, plug_timings
 from decmesh.metrics.network.realtime_summary import RealtimeKeys, realtime_summary
 from decmesh.metrics.network.time_to_leader import TimeToLeader, time_to_leader
-from decmesh.metrics.posture.chatter import Chatter, chatter
+from decmesh.metrics.posture.chatter import Chatter, Oscillations, oscillations
 from decmesh.metrics.posture.collapse import Collapse, describe_collapse, first_collapse
 from decmesh.metrics.posture.com_path import ComPath, com_path
 from decmesh.metrics.posture.foot_margin import FootMargin, foot_margin, worse_foot
@@ -222,9 +222,19 @@ class RunMetrics:
         return com_path(self.trajectory, self.samples)
 
     @cached_property
+    def oscillations(self) -> Oscillations:
+        """The chatter that the run itself shows."""
+        return oscillations(self.trajectory)
+
+    @property
+    def chatter_fades_later(self) -> bool:
+        """Whether that is turn-taking that fades after the run. Only a follow-up shows it."""
+        return False
+
+    @property
     def chatter(self) -> list[Chatter]:
         """The joints that chatter."""
-        return chatter(self.trajectory)
+        return [] if self.chatter_fades_later else self.oscillations.joints
 
     @cached_property
     def pressure(self) -> Pressure:

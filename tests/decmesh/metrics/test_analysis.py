@@ -43,14 +43,14 @@ def computations(action) -> Counter[str]:
 def test_study_row_computes_each_result_once():
     task = StudyTask(0, load("lossy", [SHORT]), further=False, summarise=True)
     calls = computations(lambda: run_task(task))
-    assert calls.keys() >= {"epochs", "samples", "chatter", "election_latency", "all_indices"}
+    assert calls.keys() >= {"epochs", "samples", "oscillations", "election_latency", "all_indices"}
     assert set(calls.values()) == {1}, calls
 
 
 def test_report_computes_each_result_once():
     recording = recordings.recording(recordings.run("lossy", SHORT))
     calls = computations(lambda: compose([analyse_recording(recording, "run")]))
-    assert calls.keys() >= {"count_elections", "chatter", "counts", "timeline", "decisions_ns"}
+    assert calls.keys() >= {"count_elections", "oscillations", "counts", "timeline", "decisions_ns"}
     assert set(calls.values()) == {1}, calls
 
 

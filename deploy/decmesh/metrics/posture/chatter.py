@@ -9,7 +9,8 @@ A swing is the change in a joint's torque from one turning point to the next. Sw
 
 A joint chatters while `SWINGS` consecutive swings are regular (nearly all similar in period and
 size) and do not decay. Elections also change the torques, up to twenty times a second and more
-often under link faults, but not this regularly.
+often under link faults, but rarely this regularly. If they do, and the swing fades, it is no
+chatter (`turn_taking`).
 """
 
 from collections.abc import Iterator, Sequence
@@ -19,6 +20,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from decmesh.metrics.posture.turn_taking import fade_tick, is_paced_by_elections
 from decmesh.recording.changing_body import bodies
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import finite_values
@@ -56,8 +58,22 @@ class Chatter(NamedTuple):
     """Half the median peak-to-peak value of the applied torque."""
 
 
+class Oscillations(NamedTuple):
+    """The chatter that a run shows by its end."""
+
+    joints: list[Chatter]
+    """From the ground up."""
+    decided_tick: int
+    """If all of it is turn-taking that may still fade, the duration that shows this; else 0."""
+
+
 def chatter(trajectory: Trajectory) -> list[Chatter]:
     """Find the joints that chatter, from the ground up."""
+    return oscillations(trajectory).joints
+
+
+def oscillations(trajectory: Trajectory) -> Oscillations:
+    """Find the regular oscillations of a run, except for turn-taking that has faded in it."""
     loads_nm_rad = list(load_stiffness_nm_rad(trajectory.scenario.boards))
     for socket in trajectory.scenario.sockets:  # Use the heaviest module of each socket.
         loads = (load_stiffness_nm_rad(boards)[socket] for _, boards in bodies(trajectory))
@@ -66,10 +82,13 @@ def chatter(trajectory: Trajectory) -> list[Chatter]:
         kp_nm_rad = trajectory.scenario.boards[holder].servo.kp_nm_rad
         loads_nm_rad[holder] = min(loads_nm_rad[0], kp_nm_rad or loads_nm_rad[0])
     results = (_chatter(trajectory, i, SWING_LEAN * load) for i, load in enumerate(loads_nm_rad))
-    return [joint for joint in results if joint is not None]
+    found = [result for result in results if result is not None]
+    ticks = [tick for _, tick in found] or [0]
+    return Oscillations([joint for joint, _ in found], max(ticks) if all(ticks) else 0)
 
 
-def _chatter(run: Trajectory, board: int, swing_nm: float) -> Chatter | None:
+def _chatter(run: Trajectory, board: int, swing_nm: float) -> tuple[Chatter, int] | None:
+    """Return the chatter of one joint, if it has any, with its `decided_tick`."""
     turns, peaks_nm = turning_points(run.torques_nm[:, board], swing_nm)
     if len(turns) < SWINGS:
         return None
@@ -81,13 +100,21 @@ def _chatter(run: Trajectory, board: int, swing_nm: float) -> Chatter | None:
     sizes_nm = finite_values(sizes.finish())
     if not len(sizes_nm):
         return None
-    return Chatter(
+    period_ticks, decided_tick = total_ticks / len(sizes_nm), None
+    if is_paced_by_elections(run, period_ticks):  # Such slow swings are few enough to keep.
+        swings = np.concatenate([*_regular_swings(turns, peaks_nm)])
+        starts = turns[swings]
+        decided_tick = fade_tick(run, board, starts, turns[swings + 2] - starts, swing_nm)
+    if decided_tick is not None and decided_tick <= run.end_tick:
+        return None
+    joint = Chatter(
         run.joints[board],
         from_s=float((run.start_tick + first) * run.tick_s),
         until_s=float((run.start_tick + last) * run.tick_s),
-        frequency_hz=1.0 / (total_ticks / len(sizes_nm) * run.tick_s),
+        frequency_hz=1.0 / (period_ticks * run.tick_s),
         amplitude_nm=float(np.median(sizes_nm, overwrite_input=True) / 2.0),
     )
+    return joint, decided_tick or 0
 
 
 def chatter_line(joints: Sequence[Chatter], end_s: float) -> str:
