@@ -1,16 +1,21 @@
 """Boards that enter the safe state without an injected fault.
 
-This happens if a board's plausibility checks reject a working sensor.
+This happens if a board's plausibility checks reject a working sensor. An exact encoder seems stuck
+whenever its joint stands still while the torque changes.
 """
 
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+import numpy as np
+
 from decmesh.metrics.injected.faults import FaultKind
 from decmesh.metrics.injected.ledger import Ledger
+from decmesh.metrics.posture.joint_limits import on_stops
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_spans
 from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS
+from protocol.robot.scenario import BoardSettings
 from protocol.robot.states import State
 
 SAFE_S = 0.5
@@ -44,14 +49,39 @@ def safe_boards(run: Trajectory, boards: Sequence[int] | None = None) -> Iterato
                 break
 
 
+def standstill_cause(run: Trajectory, safe: SafeBoard) -> str | None:
+    """Name the part that held a joint still, if that made its exact encoder seem stuck."""
+    board, tick = run.joints.index(safe.joint), round(safe.from_s / run.tick_s)
+    settings, end = run.scenario.boards[board], tick - run.start_tick
+    if settings.sensors.encoder_step_rad or any(
+        fault.first_tick <= tick < fault.end_tick + _recovery_ticks(settings)
+        for fault in Ledger(run).intervals
+        if fault.joint == safe.joint
+        and (fault.kind is not FaultKind.MOTOR or fault.mode == "jammed")
+    ):
+        return None
+    rejected_ticks = (HOLD_TICKS_MAX + 1) * (settings.ticks_per_period or 1)
+    first = max(end - settings.lumped_delay_ticks - rejected_ticks, 0)
+    angles_rad = run.angles_rad[first : end + 1, board]
+    still_rad = angles_rad[1:][np.diff(angles_rad) == 0.0]
+    if len(still_rad) < HOLD_TICKS_MAX:
+        return None
+    if np.any(on_stops(settings, still_rad)):
+        return "an end stop"
+    return "friction" if settings.friction_nm else None
+
+
+def _recovery_ticks(settings: BoardSettings) -> int:
+    readings = HOLD_TICKS_MAX + RECOVERY_TICKS
+    return readings * (settings.ticks_per_period or 1) + settings.lumped_delay_ticks
+
+
 def _fault_ticks(run: Trajectory, board: int) -> Sequence[tuple[int, int]]:
     """Return the ticks of each fault that can deprive a board of readings, with its recovery."""
     settings = run.scenario.boards[board]
-    readings = HOLD_TICKS_MAX + RECOVERY_TICKS
-    recovery_ticks = readings * (settings.ticks_per_period or 1) + settings.lumped_delay_ticks
     has_links = board not in run.scenario.holders
     return [
-        (fault.first_tick, fault.end_tick + recovery_ticks)
+        (fault.first_tick, fault.end_tick + _recovery_ticks(settings))
         for fault in Ledger(run).intervals
         if (has_links and fault.kind in (FaultKind.CUT, FaultKind.OUTAGE))
         or (fault.joint == settings.joint and fault.kind in (FaultKind.SENSOR, FaultKind.OUTAGE))

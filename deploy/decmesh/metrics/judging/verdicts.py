@@ -16,7 +16,7 @@ from decmesh.metrics.injected.program_faults import ignored_fault_warning
 from decmesh.metrics.injected.silent_boards import silent_boards
 from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
-from decmesh.metrics.judging.safe_state import safe_boards
+from decmesh.metrics.judging.safe_state import safe_boards, standstill_cause
 from decmesh.metrics.network.plugs import early_fault_lines, late_plug_lines
 from decmesh.metrics.network.wrong_winners import wrong_winner_line
 from decmesh.metrics.posture.chatter import chatter_line
@@ -32,6 +32,7 @@ from decmesh.metrics.posture.toppling import toppling_capture_m
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.realtime_times import SilentLink
 from decmesh.recording.trajectory import Trajectory
+from decmesh.scenario.messages.encoder_notes import encoder_advice
 from plant_server.session.record import COMPLETE, DIVERGED, FELL
 from plant_server.session.termination import DIED
 from plant_server.spool.facts import substitution_text
@@ -143,8 +144,14 @@ def _safe_boards(metrics: RunMetrics) -> Iterator[RunVerdict]:
     run = metrics.trajectory
     in_legs = [safe_boards(leg.trajectory) for leg in metrics.legs.values()]
     others = safe_boards(run, run.scenario.holders if in_legs else None)
-    for joint, from_s, until_s in chain(*in_legs, others):
+    for safe in chain(*in_legs, others):
+        joint, from_s, until_s = safe
         causes = part_faults(run, run.joints, from_s, until_s)
+        if part := standstill_cause(run, safe):
+            causes = (
+                f", because {part} held the joint still and its exact encoder seemed stuck;"
+                f" {encoder_advice(joint)}{causes}"
+            )
         until = "the end" if until_s is None else f"{until_s:.2f} s"
         message = (
             f"{joint} rejected its readings and did not drive from {from_s:.2f} s to {until}"
@@ -265,7 +272,7 @@ def sway_verdicts(metrics: RunMetrics, only_from_rad: float | None = None) -> It
 
 
 def _chatter(metrics: RunMetrics) -> Iterator[RunVerdict]:
-    if joints := metrics.chatter:
+    if joints := metrics.oscillations.joints:
         line = chatter_line(joints, metrics.trajectory.end_tick * metrics.trajectory.tick_s)
         yield RunVerdict(VerdictKind.CHATTER.value, line)
 
