@@ -21,6 +21,7 @@ from typing import Any
 from module_agent.custom.assignments import Assigner, Assignment
 from module_agent.custom.board_modules import BoardModules, SourceOnlyLoader, board_modules
 from module_agent.custom.calls import ON_ERROR, ProgramError, call_counter
+from module_agent.custom.full_disk import FAULT_PREFIX, full_disk_of_custom_code
 from module_agent.custom.validation import valid_torque, valid_vote
 from module_agent.firmware.config import BoardConfig, ProgramSource, Source
 from module_agent.firmware.controller import FaultError, Round, ServoInput, Vote
@@ -44,7 +45,8 @@ def fault(code: FaultCode, error: BaseException) -> FaultError:
         return FaultError(code, summary=str(error), trace=str(error))
     custom_frames = _custom_frames(error.__traceback__)
     trace = "".join(traceback.format_exception(type(error), error, custom_frames))
-    return FaultError(code, summary="\n".join(summary(error)), trace=trace)
+    prefix = FAULT_PREFIX if full_disk_of_custom_code(error) else ""
+    return FaultError(code, summary=prefix + "\n".join(summary(error)), trace=trace)
 
 
 def summary(error: BaseException) -> list[str]:

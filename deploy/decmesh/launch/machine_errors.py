@@ -11,29 +11,25 @@ its process    killed from outside                        exit, crash or hang of
 Runs turn exceptions into faults and reasons at several places. Each of them passes the exception
 on to the enclosing `machine_checked`, which raises `MachineError` instead of letting the result
 out. Only another machine can show whether a missing file or package is the fault of the code, so
-`Observed.lack` leaves that decision to the client of a cluster.
+`Observed.lack` leaves that decision to the client of a cluster. A recorded run keeps its results,
+and finds a full disk in the text of a board's fault instead (`judging.full_disk`).
 """
 
 import errno
-import re
 import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from opcode import opmap
 
 from decmesh.failure import FailedError
 from module_agent.custom.calls import ON_ERROR
+from module_agent.custom.full_disk import causes, full_disk, full_disk_of_custom_code, system_error
 from protocol.process.exit_codes import ExitCode
 from protocol.process.os_errors import classify_system_error
 from protocol.process.streams import one_line
 from protocol.robot.scenario import ScenarioError, UnfitMachineError
 
-FULL_DISK = errno.ENOSPC, errno.EDQUOT, errno.EFBIG
-FULL_DISK_TEXT = re.compile(
-    r"No space left on device|Disk quota exceeded|\d+ requested and \d+ written|disk is full"
-)
-"""Libraries such as NumPy and SQLite report a full disk in a message, without an error number."""
+CANNOT_WRITE = "custom code cannot write"
 EXHAUSTED = errno.EMFILE, errno.ENFILE, errno.EAGAIN, errno.ENOMEM
 CRASH_SIGNALS = signal.SIGSEGV, signal.SIGBUS, signal.SIGABRT, signal.SIGFPE, signal.SIGILL
 STORED_ERRORS = b"[Errno ", b"ImportError", b"ModuleNotFoundError", b"MemoryError"
@@ -58,13 +54,13 @@ class Observed:
 
     def add_custom(self, error: BaseException) -> None:
         """Classify an exception of custom code."""
-        if self.error is None and (cause := _full_disk(error)) and not _is_raised_by_hand(cause):
-            self.error = _disk_error("custom code cannot write", cause)
+        if self.error is None and (cause := full_disk_of_custom_code(error)):
+            self.error = _disk_error(CANNOT_WRITE, cause)
         self._add_lack(error)
 
     def _add_lack(self, error: BaseException) -> None:
         kinds = OSError, ImportError, ScenarioError
-        if self.lack is None and any(isinstance(cause, kinds) for cause in _causes(error)):
+        if self.lack is None and any(isinstance(cause, kinds) for cause in causes(error)):
             self.lack = _text(error)
 
 
@@ -109,14 +105,14 @@ def machine_error(error: BaseException) -> MachineError | None:
     """Return the error of the machine behind an exception of decmesh itself, if there is one."""
     if isinstance(error, MachineError):
         return error
-    if cause := _full_disk(error):
+    if cause := full_disk(error):
         return _disk_error("cannot write", cause)
     if problem := classify_system_error(error):
         return MachineError(*problem)
     if isinstance(error, ImportError):
         line = f"cannot import {error.name or 'a package'}: {error}; install or repair it"
         return MachineError(ExitCode.BAD_INPUT, one_line(line))
-    if isinstance(error, UnfitMachineError) or _system_error(error, EXHAUSTED):
+    if isinstance(error, UnfitMachineError) or system_error(error, EXHAUSTED):
         return MachineError(ExitCode.UNFIT, one_line(str(error)))
     return None
 
@@ -144,38 +140,6 @@ def _disk_error(problem: str, cause: BaseException) -> MachineError:
     file, reason = getattr(cause, "filename", None), getattr(cause, "strerror", None)
     line = f"{problem} {file or 'a file'}: {reason or cause}; free some disk space"
     return MachineError(ExitCode.NO_OUTPUT, one_line(line))
-
-
-def _full_disk(error: BaseException) -> BaseException | None:
-    return _system_error(error, FULL_DISK) or next(filter(_is_full_disk, _causes(error)), None)
-
-
-def _is_full_disk(error: BaseException) -> bool:
-    if isinstance(error, OSError) and error.errno in FULL_DISK:
-        return True
-    return any(isinstance(text, str) and FULL_DISK_TEXT.search(text) for text in error.args)
-
-
-def _system_error(error: BaseException, numbers: tuple[int, ...]) -> OSError | None:
-    found = (cause for cause in _causes(error) if isinstance(cause, OSError))
-    return next((cause for cause in found if cause.errno in numbers), None)
-
-
-def _causes(error: BaseException) -> list[BaseException]:
-    """Return an exception, followed by those that led to it."""
-    causes = [error]
-    while (cause := causes[-1].__cause__ or causes[-1].__context__) and cause not in causes:
-        causes.append(cause)
-    return causes
-
-
-def _is_raised_by_hand(error: BaseException) -> bool:
-    """Return whether a `raise` statement made up an error, without a failed system call."""
-    *_, origin = filter(_is_full_disk, _causes(error))
-    trace = origin.__traceback__
-    while trace is not None and trace.tb_next is not None:
-        trace = trace.tb_next
-    return trace is None or trace.tb_frame.f_code.co_code[trace.tb_lasti] == opmap["RAISE_VARARGS"]
 
 
 def _text(error: BaseException) -> str:

@@ -72,7 +72,7 @@ def status_for(reasons: Sequence[Reason]) -> Status:
     """Return the status of a run for which some reasons count.
 
     After a substitution, a failure is evidence about another robot, just as a pass would be. On a
-    host that is too slow, it is evidence about another rate.
+    host that is too slow or whose disk is full, it is evidence about the host.
     """
     if any(reason.category in (Category.SUBSTITUTION, Category.HOST_LIMIT) for reason in reasons):
         return Status.INCONCLUSIVE

@@ -35,7 +35,8 @@ class VerdictKind(StrEnum):
     GROWING_SWAY = "growing-sway"
     """The control error or the sideways sway grew while the inputs were constant or periodic."""
     CHATTER = "chatter"
-    """A joint's torque oscillated regularly without decaying."""
+    """A joint's torque oscillated regularly without decaying. A swing that
+    fades after joints have taken turns as the leader does not count."""
     SOLE_EXCEEDED = "sole-exceeded"
     """The run needed more than the scenario's sole or, without one, a plausible sole. This
     includes a free foot that tipped or lifted, and a body that was toppling when the run ended.
@@ -106,7 +107,7 @@ class Category(StrEnum):
     SUBSTITUTION = "substitution"
     """The run did not use the scenario's own code, so no other reason can make it fail."""
     HOST_LIMIT = "host-limit"
-    """The host did not hold the rate of a realtime run, which can explain all of its failures."""
+    """The host missed the rate of a realtime run or had a full disk, which can explain failures."""
     FATAL = "fatal"
     """The body fell, the integration diverged, or a board died or crashed."""
     VIOLATION = "violation"
