@@ -18,7 +18,7 @@ from protocol.robot.biped import PITCH_JOINTS
 MASS_KG, STATURE_M = 80.0, 1.80
 """The default body."""
 NO_CLAIM = """
-# No claim is suggested, because even 5 % loss can make a body of this kind chatter.
+# No claim is suggested, because typical parts can make a body of this kind chatter.
 # State the faults that this robot must tolerate in this table, then run decmesh test on this file.
 # [tolerate]
 """
@@ -139,7 +139,7 @@ def _create(
         text, verdicts = verify_and_stabilise(text, leaning, file)
     is_default = (mass_kg, stature_m, knee_bend_deg) == (MASS_KG, STATURE_M, None) and not tune
     claims = commented_claims(has_links=len(joints) > 1, is_tested=is_default)
-    can_chatter = "neck" in joints or (others is not None and parts == "typical")
+    can_chatter = parts == "typical" and (others is not None or set(joints) == {"ankle", "neck"})
     tuning.write_new(file, text + (NO_CLAIM if can_chatter else claims))
     if as_json:
         facts = {"scenario": file, "table": source, "links": [link._asdict() for link in links]}

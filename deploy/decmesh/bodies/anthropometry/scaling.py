@@ -24,6 +24,8 @@ REFERENCE_STATURE_M = 1.8
 """The default K_d/K_p suits a body of this height."""
 TYPICAL_LEGS_DAMPING_S = {**DAMPING_S, "ankle": 0.3, "hip": 0.3}
 """On two legs with typical parts, the default damping can leave a limit cycle of about 2 Hz."""
+TYPICAL_NECK_DAMPING_S = {**DAMPING_S, "ankle": 0.2}
+"""With ankle, hip and neck, a typical encoder can make the ankle chatter at the default damping."""
 
 
 def scaled_scenario(
@@ -56,13 +58,20 @@ def scaled_scenario(
     def build(servos: Servos) -> Scenario:
         return resolved(WrittenScenario(Path("body"), tomllib.loads(text(servos)()), []))
 
-    damping_s = TYPICAL_LEGS_DAMPING_S if two_legs and parts == "typical" else DAMPING_S
+    damping_s = _typical_damping_s(segments, two_legs=two_legs) if parts == "typical" else DAMPING_S
     choice = rated(build, _scaled_servos(segments, stature_m, damping_s))
     if not choice.accepted:
         one_tick_per_hop = [delay_ms for delay_ms in DELAYS_MS if delay_ms >= len(segments) - 1]
         choice = choose_servos(build, len(segments), one_tick_per_hop)
     tables = typical_tables(choice.robot) if parts == "typical" else []
     return partial(text(choice.servos), parts=tables)
+
+
+def _typical_damping_s(segments: Sequence[BodySegment], *, two_legs: bool) -> Mapping[str, float]:
+    if two_legs:
+        return TYPICAL_LEGS_DAMPING_S
+    joints = [segment.joint for segment in segments]
+    return TYPICAL_NECK_DAMPING_S if joints == ["ankle", "hip", "neck"] else DAMPING_S
 
 
 def _scaled_servos(

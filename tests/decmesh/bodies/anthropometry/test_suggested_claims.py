@@ -52,7 +52,7 @@ def test_the_suggested_claim_holds_for_a_default_body(options, tmp_path):
     assert "untested" not in text
     claims = tomllib.loads(commented.replace("\n# ", "\n"))
     assert decmesh.test(file, out=tmp_path / "own", workers=1)
-    can_chatter = "neck" in options or ("--legs 2" in options and "typical" in options)
+    can_chatter = "typical" in options and ("--legs 2" in options or "ankle,neck" in options)
     assert bool(claims) != can_chatter
     if not claims:
         return
