@@ -15,6 +15,7 @@ from decmesh.metrics.injected.lost_events import LostEvent
 from decmesh.metrics.injected.obstacles import Obstacle
 from decmesh.metrics.injected.program_faults import ignored_fault_warning
 from decmesh.metrics.judging.durations import lasting_end, leader_end
+from decmesh.metrics.judging.faded_chatter import without_chatter
 from decmesh.metrics.judging.follow_up import (
     FACT,
     FollowUp,
@@ -94,6 +95,8 @@ class RunAnalysis(RunMetrics):
             return None
         faults_end_tick = self.followed_ticks(is_test=self._is_test) if self._follows_faults else 0
         ticks = max(self._leader_horizon_tick(), faults_end_tick)
+        if not self._follows_faults and can_continue(self):  # A trial has no other follow-up.
+            ticks = max(ticks, self.oscillations.decided_tick)
         if ticks <= run.end_tick and not self._must_settle:
             return None
         known = self._observed_verdicts if faults_end_tick else None
@@ -117,6 +120,8 @@ class RunAnalysis(RunMetrics):
         if not SETTLING_FAILURES.isdisjoint(self.allow):
             return False
         kinds = {verdict.kind for verdict in self._observed_verdicts}.difference(self.allow)
+        if self.oscillations.decided_tick:
+            kinds.discard(VerdictKind.CHATTER)
         return not any(CATEGORIES[kind] in FAILURES for kind in kinds)
 
     def followed_ticks(self, *, is_test: bool) -> int:
@@ -164,6 +169,17 @@ class RunAnalysis(RunMetrics):
     def _observed_verdicts(self) -> list[RunVerdict]:
         return verdicts(self)
 
+    @property
+    def chatter_fades_later(self) -> bool:
+        """Whether the follow-up shows that the chatter of the run is turn-taking that fades."""
+        follow_up = self.follow_up if self.oscillations.decided_tick else None
+        return bool(follow_up and follow_up.chatter_faded)
+
+    @property
+    def _upheld_verdicts(self) -> list[RunVerdict]:
+        observed = self._observed_verdicts
+        return without_chatter(observed) if self.chatter_fades_later else observed
+
     @cached_property
     def _lost_events(self) -> list[LostEvent]:
         """The events without effect, except for the faults that acted in the follow-up."""
@@ -181,7 +197,7 @@ class RunAnalysis(RunMetrics):
         """Return all warnings, except those about events that met one of some obstacles."""
         if isinstance(self.whole, RunAnalysis):
             return self.whole.verdicts_except(obstacles)
-        found = self._observed_verdicts + [
+        found = self._upheld_verdicts + [
             RunVerdict(VerdictKind.LOST_EVENT.value, lost.message, lost.joint)
             for lost in self._lost_events
             if lost.obstacle not in obstacles
@@ -209,7 +225,7 @@ class RunAnalysis(RunMetrics):
         """The reasons why the run might not pass. Those of a leg are the whole robot's."""
         if isinstance(self.whole, RunAnalysis):
             return self.whole.judgement
-        reasons = run_reasons(self, self._observed_verdicts, self._lost_events, self.requirements)
+        reasons = run_reasons(self, self._upheld_verdicts, self._lost_events, self.requirements)
         judgement = judge(self.ending, [*reasons, *filter(None, [self.late_reason])])
         return with_host_limit(self, judgement, self.gate, self._repeated_in_lockstep)
 

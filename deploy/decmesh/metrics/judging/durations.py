@@ -10,6 +10,7 @@
    If a fault begins after the last election, the requirements on elections cover that time too.
 7. In a test and a strict run, the follow-up then doubles from `FOLLOW_UP_S` up to `SETTLING_S`,
    until the motion has settled or has grown (`extension`).
+8. These and a trial also go on until a swing that may be turn-taking is decided (`faded_chatter`).
 
 A trial is a run to which a search adds faults. It has up to three lengths, and the first failure is
 its outcome:

@@ -44,7 +44,7 @@ class FollowUpPolicy(Enum):
     TEST = auto()
     """The same, but any failure in the first 20 s counts, even if no fault causes it."""
     REQUIREMENTS = auto()
-    """Only those with a requirement that awaits the next leader. The caller follows the faults."""
+    """Only those that await a required leader or the end of turn-taking, not for their faults."""
 
     @property
     def needs_settling(self) -> bool:
@@ -84,6 +84,8 @@ class FollowUp(Struct, frozen=True):
     ignored_faults: tuple[IgnoredFault, ...] | UnsetType = UNSET
     """Only in a test: the links whose faults a program began to ignore after the end of the run."""
 
+    chatter_faded: bool | UnsetType = UNSET
+    """Only if the chatter of the run was turn-taking that faded after its end: true."""
     open_sway: str | UnsetType = UNSET
     """Only if its longest extension gave no evidence that the motion settles: the reason."""
     notes: tuple[str, ...] | UnsetType = UNSET

@@ -15,6 +15,7 @@ from decmesh.launch.protected_files import protected_files
 from decmesh.metrics.injected.lost_events import FaultId
 from decmesh.metrics.judging.durations import settling_ends
 from decmesh.metrics.judging.extension import extended
+from decmesh.metrics.judging.faded_chatter import decide_chatter
 from decmesh.metrics.judging.follow_up import FollowUp, followed_s, is_built_in, last_open_epoch
 from decmesh.metrics.judging.gates import FAILURES
 from decmesh.metrics.judging.judgement import beyond
@@ -80,11 +81,16 @@ def simulate_follow_up(
                 repeat = Simulation(located, custom).until
             longer_run = lru_cache(maxsize=1)(lambda end: RunMetrics(repeat(end)))
             found = _judged(metrics, longer_run(ticks), known, custom, is_test=is_test)
+            if found.obstacle or found.is_fatal:
+                return found
+            found, stages = decide_chatter(found, metrics, longer_run, ticks, ends)
             kinds = {problem.kind for problem in found.problems} - {VerdictKind.GROWING_SWAY}
-            if found.obstacle or found.is_fatal or not kinds.issubset(extends_despite or ()):
+            if metrics.oscillations.joints and not found.chatter_faded:
+                kinds.add(VerdictKind.CHATTER)
+            if not kinds.issubset(extends_despite or ()):
                 return found
             is_slow = bool(continued or run.scenario.emulated)
-            return extended(found, run, longer_run, ends, is_slow=is_slow)
+            return extended(found, run, longer_run, stages, is_slow=is_slow)
         except (ConflictError, ScenarioError, OSError) as error:
             return _obstructed(error)
 

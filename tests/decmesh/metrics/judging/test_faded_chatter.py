@@ -1,0 +1,64 @@
+"""The verdict on turn-taking does not depend on when a run, a follow-up or a trial ends."""
+
+import pytest
+
+import decmesh
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging import durations
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.run_metrics import RunMetrics
+from tests import commands
+from tests.decmesh.recordings import run
+
+pytestmark = pytest.mark.slow
+
+TURNS = "run.seed=43", "link=[{loss=0.05}]"
+"""Hip and neck take turns from 3.6 s to 8 s."""
+
+
+@pytest.fixture(scope="module")
+def body(tmp_path_factory):
+    file = tmp_path_factory.mktemp("body") / "body.toml"
+    assert commands.decmesh("new", "--joints=ankle,hip,neck", "--out", file).returncode == 0
+    return str(file)
+
+
+@pytest.mark.parametrize("duration_s", [2, 8.5, 10, 15])
+@pytest.mark.parametrize("policy", [FollowUpPolicy.TEST, FollowUpPolicy.BUILT_IN])
+def test_fading_turns_pass_after_any_duration(body, duration_s, policy):
+    analysis = RunAnalysis(run(body, *TURNS, f"run.duration_s={duration_s}"), follow_up=policy)
+    assert bool(analysis.oscillations.joints) == (duration_s in (8.5, 10))
+    assert (analysis.status, analysis.measure("chatter_nm")) == ("pass", 0.0)
+
+
+@pytest.mark.parametrize("duration_s", [6, 12, 30])
+@pytest.mark.parametrize("policy", [FollowUpPolicy.TEST, FollowUpPolicy.BUILT_IN])
+def test_backpack_fails_after_any_duration(duration_s, policy):
+    analysis = RunAnalysis(run("backpack", f"run.duration_s={duration_s}"), follow_up=policy)
+    assert analysis.status == "fail"
+    assert "chatters" in analysis.judgement.reasons[0].message
+    assert analysis.follow_up.simulated_s == durations.FOLLOW_UP_S
+
+
+def test_a_follow_up_that_ends_in_an_episode_is_extended(body, monkeypatch):
+    monkeypatch.setattr(durations, "FOLLOW_UP_S", 7.0)
+    assert RunMetrics(run(body, *TURNS, "run.duration_s=9")).chatter
+    analysis = RunAnalysis(run(body, *TURNS, "run.duration_s=2"), follow_up=FollowUpPolicy.TEST)
+    assert analysis.status == "pass"
+
+
+def test_a_recording_keeps_the_decision(body, tmp_path):
+    result = decmesh.run(body, set={"link": [{"loss": 0.05}]}, seed=43)
+    result.save(tmp_path / "run")
+    stored = decmesh.load(tmp_path / "run")
+    assert (stored.status, stored.summary["chatter"]) == ("pass", [])
+
+
+def test_the_runs_of_a_stress_test_are_decided_too(body, tmp_path):
+    options = {"tolerate": {"cut": "1ms"}, "runs": 4, "workers": 1}
+    turns = {"run.seed": 43, "link": [{"loss": 0.05}], "run.duration_s": 8.5}
+    decmesh.stress(decmesh.Scenario(body, turns), out=tmp_path / "turns", **options)
+    assert not (tmp_path / "turns/findings").exists()
+    loaded = decmesh.Scenario("backpack", {"run.duration_s": 12.0})
+    decmesh.stress(loaded, out=tmp_path / "backpack", **options)
+    assert (tmp_path / "backpack/findings/no-fault.toml").exists()
