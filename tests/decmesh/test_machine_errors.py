@@ -46,6 +46,16 @@ COMMANDS = {
     "tune": "",
 }
 FULL = "os.write(os.open('/dev/full', os.O_WRONLY), b'x')"
+RULE = f"""
+import os
+
+class Rule:
+    def __init__(self, config):
+        pass
+
+    def vote(self, now):
+        {FULL}
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -73,6 +83,37 @@ def test_a_full_disk_in_the_run_or_its_follow_up_is_an_error(name, tick):
     assert "FAIL" not in result.stdout
     assert "Traceback" not in result.stderr
     assert not any(path.read_bytes() for path in Path().glob("out/runs.jsonl"))
+
+
+@pytest.mark.skipif(not Path("/dev/full").exists(), reason="no /dev/full")
+@pytest.mark.parametrize(
+    ("code", "options"),
+    [
+        ({"call": f"seen.tick == 5 and {FULL}"}, []),
+        ({"call": f"seen.tick == 5 and {FULL}"}, ["--twin", "--strict"]),
+        ({"constructor": FULL}, ["--twin"]),
+        ({"call": f"seen.tick == 400 and {FULL}"}, ["--twin"]),
+    ],
+    ids=["processes", "strict", "constructor", "follow-up"],
+)
+def test_a_run_that_meets_a_full_disk_is_inconclusive_and_keeps_its_recording(code, options):
+    write_robot(**code)
+    result = command("run", FILE, "--out=out", "--json", *options)
+    assert (result.returncode, json.loads(result.stdout)["status"]) == (6, "inconclusive")
+    stored = decmesh.load("out")
+    assert (stored.status, stored.ticks.ticks) == ("inconclusive", 300)
+
+
+@pytest.mark.skipif(not Path("/dev/full").exists(), reason="no /dev/full")
+def test_a_full_disk_under_an_election_rule_is_no_failure():
+    Path("rule.py").write_text(RULE, encoding="utf-8")
+    settings = "--set=election.rule=rule:Rule", "--duration=0.3"
+    assert command("run", "paper", "--twin", *settings).returncode == 6
+
+
+def test_a_run_fails_if_its_code_only_raises_the_error_of_a_full_disk():
+    write_robot("if seen.tick == 290: raise OSError(28, 'No space left on device')")
+    assert command("run", FILE, "--twin").returncode == 21
 
 
 @pytest.mark.parametrize(

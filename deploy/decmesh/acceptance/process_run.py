@@ -14,12 +14,13 @@ from tempfile import TemporaryDirectory
 from decmesh.acceptance.runs import OwnRun, own_numbers
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.failure import writing
-from decmesh.launch.machine_errors import machine_checked
+from decmesh.launch.machine_errors import MachineError, machine_checked
 from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from decmesh.launch.staged_run import StagedRun, staged_run
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.durations import longest_test_ticks, settling_ends
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.full_disk import full_disk_line
 from decmesh.metrics.results import open_spool
 from decmesh.progress import TickBar, err
 from decmesh.recording.arrays import Recording
@@ -155,6 +156,8 @@ def _failing_at_end(blocked: Recording, rejection: str) -> Trajectory:
 def _as_run_of(scenario: Scenario, source: RecordSource) -> Recording:
     """Return the start of a longer run as the recording that a scenario itself would give."""
     recording = collect(source, TimeRange(end_s=scenario.run.ticks * scenario.run.tick_s))
+    if line := full_disk_line(recording.trajectory):
+        raise MachineError(ExitCode.NO_OUTPUT, line)
     ending = recording.trajectory.ending
     run = replace(
         recording.trajectory, scenario=scenario, ending=COMPLETE if ending == EXCERPT else ending

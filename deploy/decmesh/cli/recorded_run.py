@@ -142,6 +142,8 @@ def _outcome(
     code: int, finished: "FinishedRun | None", files: list[Path], *, twin: bool
 ) -> RunOutcome:
     """Combine the plant's exit code with the analysis of a run that was not stopped."""
+    from decmesh.metrics.judging.full_disk import full_disk_line
+
     died = code < 0
     code = ExitCode.PEER_LOST if died else code
     ended = not died and code in END_OF_RUN_CODES
@@ -151,6 +153,9 @@ def _outcome(
     if ended and finished.summary["ending"] == FELL:  # The plant does not detect a collapse.
         code = ExitCode.FELL
     if ended and not (files and finished.recording.complete):
+        code = ExitCode.NO_OUTPUT
+    if ended and (full_disk := full_disk_line(finished.trajectory, finished.follow_up)):
+        log(full_disk)
         code = ExitCode.NO_OUTPUT
     if died and not finished.recording.complete:
         process, ticks = "in-process run" if twin else "plant", finished.trajectory.ticks
