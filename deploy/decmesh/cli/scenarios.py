@@ -15,6 +15,7 @@ from decmesh.launch.disk_space import expected_size, size_notes, space_warnings
 from decmesh.launch.emulation import check_emulation, check_first_ticks, firmware_notes
 from decmesh.launch.folders import RUNS
 from decmesh.launch.rigs import remote_boards
+from decmesh.scenario.messages.encoder_notes import encoder_notes
 from decmesh.scenario.messages.stimulus_notes import stimulus_notes
 from decmesh.scenario.summaries import SUMMARIES
 from protocol.process.addresses import address_problem, name_problem
@@ -234,7 +235,8 @@ def _print_report(
     warnings += bus.bus_warnings(scenario, forecast) if forecast else ()
     warnings += stability_text.election_warnings(robot, loop)
     warnings += redundancy_text.redundancy_warnings(scenario, loop.redundancy)
-    warnings += [*stability_text.friction_notes(robot), *_emulation_warnings(scenario)]
+    warnings += [*stability_text.friction_notes(robot), *encoder_notes(scenario)]
+    warnings += _emulation_warnings(scenario)
     warnings += [*stability_text.program_notes(scenario), *silences.timeout_warnings(scenario)]
     if is_resolved(name) and any("--set " in line for line in warnings):
         warnings.append("a resolved scenario accepts no --set; apply the settings to its TOML file")
