@@ -99,7 +99,7 @@ def test_a_stall_is_named_and_shortened(tmp_path: Path) -> None:
     (cause,) = result["causes"]
     (error,) = (result["hardware_errors"][index] for index in cause["hardware_errors"])
     assert (result["events"], cause["events"]) == ([], [])
-    assert error["name"] == "the overrun of knee at 0.02 s"
+    assert error["name"] == "the series of overruns of knee at 0.02 s"
     assert error["table"] == {"joint": "knee", "clock": {"overrun_at_s": stall}}
     _, knee, hip = load(str(tmp_path / result["file"])).boards
     ticks = round(1e3 * cause["error_durations_s"][0])

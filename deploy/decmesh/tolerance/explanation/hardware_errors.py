@@ -64,7 +64,8 @@ class HardwareErrors:
         """Return a name for use in a sentence."""
         joint = self._scenario.joints[error.board]
         if error.kind is OVERRUN:
-            return f"the overrun of {joint} at {self._times_s(error.ticks[:1])[0]:.9g} s"
+            noun = "overrun" if len(error.ticks) == 1 else "series of overruns"
+            return f"the {noun} of {joint} at {self._times_s(error.ticks[:1])[0]:.9g} s"
         return f"the {error.kind.name.format(self._written(error))} on {joint}"
 
     def table(self, error: HardwareError) -> Table:
