@@ -17,6 +17,7 @@ from math import degrees, inf
 from msgspec import structs
 
 from decmesh.metrics.injected.faults import sensor_faults
+from decmesh.metrics.injected.rest import first_motion_tick
 from decmesh.metrics.judging.follow_up import FollowUp, followed_s
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from decmesh.metrics.judging.verdicts import fall_verdicts, sway_verdicts
@@ -27,6 +28,15 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.work_count import expect_ticks
 from plant_server.session.record import COMPLETE
 from protocol.process.streams import one_line
+
+DRIFT_NOTE = (
+    "the sway was not followed until it settles, because a sensor drifts without an end; test the"
+    " robot without the drift too"
+)
+REST_NOTE = (
+    "the robot never moved, which even an unstable controller allows; start it off balance, or add"
+    " sensor noise"
+)
 
 
 def extended(
@@ -45,7 +55,7 @@ def extended(
         longer, error = _before_error(longer_run(end))
         found = structs.replace(found, simulated_s=followed_s(run, longer))
         if _has_endless_drift(longer.trajectory):
-            return found.noting("a sensor drifts without an end, so the sway cannot settle")
+            return found.noting(DRIFT_NOTE)
         if problems := late_problems(longer):
             return structs.replace(found, problems=problems)
         if found.problems and not any(sway_verdicts(longer)):
@@ -56,7 +66,8 @@ def extended(
         is_last = end == ends[-1]
         sway = final_sway(longer.trajectory, longer.samples, may_precede=is_last)
         if sway is not None and sway.has_settled:
-            return found
+            is_at_rest = first_motion_tick(longer.trajectory) is None
+            return found.noting(REST_NOTE) if is_at_rest else found
         may_grow = sway is None or sway.is_rising or sway.size_deg > RISE * earlier_deg
         if is_last or (is_slow and not may_grow):
             return _at_limit(found, sway, is_early=not is_last)
@@ -77,12 +88,12 @@ def _at_limit(found: FollowUp, sway: Sway | None, *, is_early: bool) -> FollowUp
         return structs.replace(found, open_sway=f"the robot was still being disturbed {followed}")
     size = f"{sway.size_deg:.3g}° peak to peak"
     if not is_early and sway.keeps_rising:
-        fix = "check the gains with decmesh check, or increase run.duration_s"
+        fix = "check the gains, or increase run.duration_s to see the outcome"
         line = f"the sway was {size} and still rising {followed}; {fix}"
         return structs.replace(found, open_sway=line)
     limit_deg = degrees(sway.limit_rad)
     if sway.size_deg > limit_deg and not (is_early and sway.is_shrinking):
-        fix = "check the gains with decmesh check, or allow growing-sway"
+        fix = "check the gains, or allow growing-sway"
         line = f"the sway had not settled {followed}: {size} is above {limit_deg:g}°; {fix}"
         return structs.replace(found, open_sway=line)
     if is_early:

@@ -61,6 +61,12 @@ def test_a_growth_after_the_first_stage_fails(conditions, policy):
     assert [problem.kind for problem in analysis.follow_up.problems] == ["growing-sway"]
 
 
+@pytest.mark.parametrize(("ankle_deg", "has_note"), [(0, True), (-1, False)])
+def test_a_robot_that_never_moved_gets_a_note(ankle_deg, has_note):
+    analysis = analysed(*SHORT, "board.*.initial_deg=0", f"board.ankle.initial_deg={ankle_deg}")
+    assert (analysis.status, bool(analysis.follow_up.notes)) == ("pass", has_note)
+
+
 def test_other_runs_simulate_nothing_more():
     assert analysed(*UNSTABLE, policy=FollowUpPolicy.GATE).follow_up is None
 
