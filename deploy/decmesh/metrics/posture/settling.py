@@ -29,7 +29,7 @@ STEP, STEP_FROM_S = 2.0, 40.0
 LEVEL, LEVEL_S = 2.0, 160.0
 """Level sways are within this factor. In a shorter time, a slow growth looks like a noise floor."""
 RISE, NOISY_RISE = 1.05, 1.25
-"""A sway rises if it grows by this factor in each quarter, or by `LEVEL` in the last.
+"""A sway rises if it grows by this factor in each quarter, or by `LEVEL` in total.
 
 The second is for noise and stimuli, under which a level sway varies from quarter to quarter.
 """
@@ -99,7 +99,7 @@ class Sway(NamedTuple):
         second, third, last = self.quarters_rad
         rise = NOISY_RISE if self.is_noisy or self.is_driven else RISE
         is_steady = (third > rise * second) & (last > rise * third)
-        rises: Flags = (is_steady | (last > LEVEL * np.maximum(second, third))) & (last > floor_rad)
+        rises: Flags = (is_steady | (last > LEVEL * second)) & (last > floor_rad)
         return rises
 
 
