@@ -92,6 +92,7 @@ def shorten_follow_ups(monkeypatch):
 def test_a_trial_and_an_event_agree(name, settings, kinds, tmp_path, monkeypatch):
     if name == "biped":
         pytest.importorskip("mujoco")
+    monkeypatch.setattr(durations, "DOUBLINGS", 0)  # A trial has only the first stage.
     if PLANS == 1:
         shorten_follow_ups(monkeypatch)
     claims = [parse_claim(f"{kind}={SCALES[KINDS[kind]].example}") for kind in kinds]

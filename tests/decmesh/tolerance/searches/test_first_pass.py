@@ -6,6 +6,7 @@ import pytest
 
 from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.evaluation.judged_run import JudgedRun
+from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.sweep import runner
 from decmesh.sweep.journal import Journal, study_folder
@@ -13,6 +14,7 @@ from decmesh.tolerance.plans.claims import parse_claim
 from decmesh.tolerance.plans.options import StressOptions
 from decmesh.tolerance.searches.limit_search import LimitSearch
 from decmesh.tolerance.stress_test import StressTest
+from decmesh.tolerance.trials.extended_trial import ExtendedTrial
 from decmesh.tolerance.views.text import stress_output
 from tests.decmesh.tolerance import examples
 from tests.decmesh.tolerance.models import FELL
@@ -37,13 +39,17 @@ class Robot:
     def falls(self, fault):
         return fault.start_tick <= 1450 < fault.end_tick
 
+    def outcome(self, trial):
+        if isinstance(trial, ExtendedTrial):
+            return JudgedRun("complete", (), follow_up=FollowUp(20.0))
+        return FELL if any(map(self.falls, trial.plan.faults)) else STANDS
+
     def run_tasks(self, tasks, on_result, _on_lost, _is_overdue=None):
         for number, trial in tasks:
             if self.runs == self._runs_max:
                 return [], False
             self.runs += 1
-            falls = any(map(self.falls, trial.plan.faults))
-            on_result((number, FELL if falls else STANDS, None, None))
+            on_result((number, self.outcome(trial), None, None))
         return [], True
 
 
@@ -122,11 +128,12 @@ def test_a_stopped_test_keeps_its_failures_and_resumes_to_the_same_result(stress
     assert runs + robot.runs == uninterrupted.runs
 
 
-def test_a_claim_does_not_hold_without_the_last_run(stress):
+@pytest.mark.parametrize("missing", [1, 2], ids=["extension", "fault-free follow-up"])
+def test_a_claim_does_not_hold_without_the_last_runs(stress, missing):
     options = {"claims": CLAIMS["claims"][:1]}
     whole = stress(robot := Robot(), options)
     assert whole.claims_hold
-    (claim,) = stress(Robot(), options, deadline=robot.runs - 1).claims
+    (claim,) = stress(Robot(), options, deadline=robot.runs - missing).claims
     assert (claim.status, claim.complete, claim.runs) == ("unconfirmed", False, 68)
 
 
