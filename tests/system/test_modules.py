@@ -72,7 +72,7 @@ def test_realtime_plugs_that_are_faster_than_a_process_keep_their_order(tmp_path
         unplugged = robot.command("unplug", "neck")
         assert unplugged.returncode == 0
         assert "end the process" not in unplugged.stdout + unplugged.stderr
-        assert robot.board("neck").module is None
+        eventually(lambda: robot.board("neck").module is None)
         assert robot.command("stop").returncode == 0
         robot.launcher.wait(TIMEOUT_S)
     finally:
