@@ -15,9 +15,9 @@ import os
 import selectors
 import subprocess
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
-from typing import IO, TYPE_CHECKING, Any, NamedTuple, Self
+from typing import IO, TYPE_CHECKING, NamedTuple, Self
 
 from protocol.process.stop_signals import signals_deferred
 
@@ -82,6 +82,8 @@ class Child(NamedTuple):
     process: subprocess.Popen[bytes]
     outputs: tuple[ChildOutput, ...]
     tree: "ProcessTree | None" = None
+    saving_s: float = 0.0
+    """Time to save its results after SIGTERM, in addition to `STOP_TIMEOUT_S`."""
 
     def poll(self) -> int | None:
         """Return the exit code, or None if the process is running."""
@@ -131,7 +133,7 @@ class Children:
         trees = [child.tree for child in children if child.tree and child.poll() is None]
         for tree in trees:
             tree.update()  # A process that has its own session is found only through its parent.
-        stop_processes([child.process for child in children])
+        _stop_children(children)
         for tree in trees:
             tree.note_exit()
         _stop_trees(trees)
@@ -148,6 +150,7 @@ class Children:
         on_line: LineCallback,
         on_error: LineCallback | None,
         as_tree: bool = False,
+        saving_s: float = 0.0,
     ) -> int:
         """Start a process and return its PID. Without `on_error` it inherits standard error."""
         process = subprocess.Popen(
@@ -163,13 +166,13 @@ class Children:
         outputs = tuple(
             ChildOutput(stream, callback) for stream, callback in pipes if stream and callback
         )
-        self.by_name[name] = Child(process, outputs)
+        self.by_name[name] = child = Child(process, outputs, saving_s=saving_s)
         for output in outputs:
             self._selector.register(output.stream, selectors.EVENT_READ, output)
         if as_tree:
             from decmesh.process_tree import ProcessTree  # noqa: PLC0415 - a slow import
 
-            self.by_name[name] = Child(process, outputs, ProcessTree(process.pid))
+            self.by_name[name] = child._replace(tree=ProcessTree(process.pid))
         return process.pid
 
     def kill(self, name: str) -> None:
@@ -256,15 +259,16 @@ def _stop_trees(trees: Sequence["ProcessTree"]) -> None:
     remaining()
 
 
-def stop_processes(processes: Sequence[subprocess.Popen[Any]]) -> None:
-    """Terminate processes, and kill those that have not exited after `STOP_TIMEOUT_S`."""
-    deadline = time.monotonic() + STOP_TIMEOUT_S
-    for process in processes:
-        if process.poll() is None:
-            process.terminate()
-    for process in processes:
+def _stop_children(children: Collection[Child]) -> None:
+    """Terminate children, and kill those that have not exited in time."""
+    deadline_s = time.monotonic() + STOP_TIMEOUT_S
+    for child in children:
+        if child.process.poll() is None:
+            child.process.terminate()
+    for child in sorted(children, key=lambda child: child.saving_s):
+        process = child.process
         try:
-            process.wait(max(0.0, deadline - time.monotonic()))
+            process.wait(max(0.0, deadline_s + child.saving_s - time.monotonic()))
         except subprocess.TimeoutExpired:
             process.kill()
             process.wait()

@@ -58,6 +58,21 @@ def test_a_stop_signal_does_not_lose_the_current_line() -> None:
     assert lines == ["knee died"]
 
 
+def test_only_a_child_that_saves_results_may_be_slow_to_stop(monkeypatch):
+    monkeypatch.setattr("decmesh.children.STOP_TIMEOUT_S", 0.0)
+    code = "import signal, time; signal.signal(15, lambda *_: time.sleep({}) or exit(7)); print()"
+    lines, processes = [], []
+    with Children(print) as children:
+        for name, delay_s, saving_s in ("plant", 0.2, TIMEOUT_S), ("knee", 600, 0.0):
+            command = [sys.executable, "-uc", f"{code.format(delay_s)}; time.sleep(600)"]
+            callbacks = {"on_line": lines.append, "on_error": print}
+            children.start(name, command, child_environment(), saving_s=saving_s, **callbacks)
+            processes.append(children.by_name[name].process)
+        while len(lines) < len(processes):
+            children.read_output()
+    assert [process.returncode for process in processes] == [7, -signal.SIGKILL]
+
+
 HELPER = """
 import os, subprocess, sys
 

@@ -297,6 +297,8 @@ class Processes:
             on_line=self._handle_plant_line if lead else log,
             on_error=log if lead else on_error,
             as_tree=name in self.scenario.rig.commands,
+            # On a busy host, a plant that is killed early leaves a recording without its end.
+            saving_s=PLANT_EXIT_TIMEOUT_S if name == PLANT else 0.0,
         )
         roles = (self._lead, *self._boards)
         pin_to_core(pid, roles.index(name), len(roles))
