@@ -18,10 +18,10 @@ from typing import NamedTuple
 from plant_server.session.config import PlantConfig
 from protocol.robot.clocks import Clock
 from protocol.robot.events import (
+    HotPlug,
     LinkCommand,
     MidwayUnplug,
     Plug,
-    Plugging,
     Ready,
     Scheduled,
     boards_of,
@@ -183,7 +183,7 @@ class CommandQueue:
         for place, (due_tick, _, command, _) in enumerate(self._entries):
             if due_tick > tick:
                 break
-            if isinstance(command, Plugging | Attach) and command.board in busy:
+            if isinstance(command, HotPlug) and command.board in busy:
                 blocked.add(command.board)
             elif isinstance(command, LinkCommand | LeaderCommand) or blocked.isdisjoint(
                 boards_of(command)

@@ -27,17 +27,16 @@ from protocol.robot.biped_conflicts import unsupported_command
 from protocol.robot.body_changes import BodyCommand, LoadError, apply_body_command
 from protocol.robot.events import (
     Command,
-    Disturbance,
     EventError,
+    HotPlug,
     LinkChange,
     LinkCommand,
     MotorFault,
+    Perturbation,
     Plug,
-    Plugging,
     ReferenceChange,
     Scheduled,
     SensorFault,
-    SupportCommand,
     Unplug,
     check_event,
     command_of,
@@ -168,12 +167,12 @@ class Control:
         reply: dict[str, Any] = {"tick": schedule(plant, watch, command, tick)}
         if deferred is not None:
             self.timed_faults.defer(deferred)
-        if isinstance(command, Plugging | Attach):
+        if isinstance(command, HotPlug):
             self.timed_faults.cancel_plug(command.board, tick)
         late, instruction = watch.late, None
         if isinstance(command, Attach):
             watch.plugs.modules[command.board] = decode_module(command.module).name
-        if isinstance(command, Plugging | Attach):
+        if isinstance(command, HotPlug):
             is_unplug = isinstance(command, Unplug)
             instruction = watch.plugs.request(command.board, "unplug" if is_unplug else "plug")
             late = [board for board in late if not (is_unplug and board == command.board)]
@@ -218,7 +217,7 @@ def _check_effect(plant: Plant, watch: PlantWatch, command: Command, tick: int) 
         raise EventError(reason)
     queued = QueuedState(plant, watch.plugs, tick)
     _check_sockets(plant, command, queued)
-    if isinstance(command, LinkCommand | Disturbance | SupportCommand | MotorFault | Attach):
+    if isinstance(command, LinkCommand | Perturbation | MotorFault | Attach):
         return
     if isinstance(command, BodyCommand):
         _check_bodies(plant, plant.command_queue.order_with(tick, command))

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from plant_server.session.config import PlantConfig
 from protocol.robot.biped import LEGS
-from protocol.robot.events import EventError, MotorFault, Plug, SensorFault, Unplug
+from protocol.robot.events import EventError, MotorFault, PartCommand, Plug, SensorFault, Unplug
 from protocol.robot.leader_events import LeaderCommand, role_names
 from protocol.robot.sensors import ALL, OK
 from protocol.robot.states import DRIVING
@@ -39,7 +39,7 @@ class Leaders:
         if isinstance(command, Plug):
             return self._last_unplugged(leg)
         board = None
-        if isinstance(command, SensorFault | MotorFault) and command.fault == OK:
+        if isinstance(command, PartCommand) and command.fault == OK:
             board = self._faulty.get((leg, isinstance(command, MotorFault)))
         board = self._leader(leg, frames) if board is None else board
         sensors = self._config.sensors[board]
@@ -58,7 +58,7 @@ class Leaders:
             self._unplugged[board] = action.leg
         elif isinstance(command, Plug):
             self.forget_unplug(board)
-        elif isinstance(command, SensorFault | MotorFault) and command.fault != OK:
+        elif isinstance(command, PartCommand) and command.fault != OK:
             self._faulty[action.leg, isinstance(command, MotorFault)] = board
 
     def forget_unplug(self, board: int) -> None:

@@ -6,8 +6,7 @@ has the same meaning in a paused run as in a running one.
 
 from plant_server.session.plant import Plant
 from plant_server.session.plugs import Plugs
-from protocol.robot.events import EventError, Plugging, Scheduled, Unplug
-from protocol.robot.modules import Attach
+from protocol.robot.events import EventError, HotPlug, Scheduled, Unplug
 
 
 class QueuedState:
@@ -20,9 +19,7 @@ class QueuedState:
         self.commands: list[Scheduled] = [*unfinished, *plant.command_queue.due_by(tick)]
         """The commands that precede it, including unplugs that wait for a process to end."""
         self._last = {
-            command.board: command
-            for command in self.commands
-            if isinstance(command, Plugging | Attach)
+            command.board: command for command in self.commands if isinstance(command, HotPlug)
         }
 
     def check_plug(self, board: int, *, late: bool) -> None:

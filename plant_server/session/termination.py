@@ -13,7 +13,7 @@ from typing import Literal, NamedTuple
 
 from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, FELL, STOPPED
 from protocol.process.exit_codes import ExitCode
-from protocol.robot.events import BoardFault, Departure, DepartureCause, Event, MidwayDeparture
+from protocol.robot.events import AnyDeparture, BoardFault, Departure, DepartureCause, Event
 
 Boards = Literal["any", "died", "failed", "well"]
 LINES_MAX = 8
@@ -123,7 +123,7 @@ def late_death(board: int, why: DepartureCause) -> list[Event]:
 
 def is_loss(event: Event) -> bool:
     """Return whether an event is the death or fault of a board."""
-    if isinstance(event, Departure | MidwayDeparture):
+    if isinstance(event, AnyDeparture):
         return event.why != "unplugged"
     return isinstance(event, BoardFault)
 
@@ -134,7 +134,7 @@ def losses(events: Iterable[tuple[int, Event]], joints: Sequence[str]) -> BoardL
     for tick, event in events:
         if isinstance(event, BoardFault):
             faults.append(Failed(joints[event.board], tick, int(event.code), event.text))
-        elif isinstance(event, Departure | MidwayDeparture) and is_loss(event):
+        elif isinstance(event, AnyDeparture) and is_loss(event):
             deaths.append(Death(joints[event.board], tick, event.why))
     return BoardLosses(deaths, faults)
 

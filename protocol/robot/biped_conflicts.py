@@ -3,9 +3,8 @@
 from collections.abc import Iterator, Sequence
 
 from protocol.robot.biped import CHAIN_JOINTS
-from protocol.robot.body_changes import BodyCommand
-from protocol.robot.events import Scheduled, SidewaysPush, SupportCommand
-from protocol.robot.modules import Attach
+from protocol.robot.event_properties import properties_of
+from protocol.robot.events import Scheduled, SidewaysPush
 from protocol.robot.settings import BoardSettings, ElectionSettings, RigSettings
 from protocol.robot.step_conflicts import TO_CONTROLLER
 
@@ -19,13 +18,8 @@ def unsupported_command(command: Scheduled, *, two_legs: bool = True) -> str | N
     """Return why a robot with this number of legs cannot execute a command, or None if it can."""
     if not two_legs:
         return SIDEWAYS_ON_ONE_LEG if isinstance(command, SidewaysPush) else None
-    kinds = {
-        "a moving support": isinstance(command, SupportCommand),
-        "a load or a replaced segment": isinstance(command, BodyCommand),
-        "a module": isinstance(command, Attach),
-    }
-    kind = next((kind for kind, applies in kinds.items() if applies), None)
-    return None if kind is None else f"{kind} is not supported with two legs; {TO_ONE_LEG}"
+    feature = properties_of(command).planar_feature
+    return None if feature is None else f"{feature} is not supported with two legs; {TO_ONE_LEG}"
 
 
 def feature_conflicts(

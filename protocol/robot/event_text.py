@@ -13,6 +13,7 @@ from protocol.robot.events import (
     IN_TICKS,
     PERFECT,
     Admission,
+    AnyDeparture,
     BasicBoard,
     BoardFault,
     Departure,
@@ -22,6 +23,7 @@ from protocol.robot.events import (
     Event,
     FrameWaived,
     FreshTorque,
+    HotPlug,
     LinkChange,
     LinkCommand,
     LinkParameters,
@@ -29,8 +31,8 @@ from protocol.robot.events import (
     MidwayDeparture,
     MotorFault,
     Pairs,
+    PartCommand,
     Plug,
-    Plugging,
     Push,
     Ready,
     ReferenceChange,
@@ -56,9 +58,7 @@ from protocol.robot.structure import all_pairs
 
 ALL_LINKS, PARTITIONED, NO_BOARD = "all links", "partitioned", "no board"
 Pair = tuple[int, int]
-ProblemEvent = (
-    BoardFault | Departure | MidwayDeparture | FrameWaived | StaleTorque | ModuleRejection
-)
+ProblemEvent = BoardFault | AnyDeparture | FrameWaived | StaleTorque | ModuleRejection
 """Uncommanded events that deserve a warning."""
 BoardEvent = (
     Ready
@@ -84,7 +84,7 @@ SHIFT_UNITS = {
     "foot": (" m", " m/s"),
 }
 """The units in which each sensor's offset and drift are shown."""
-JointCommand = ReferenceChange | SensorFault | MotorFault | Plugging | Attach
+JointCommand = ReferenceChange | PartCommand | HotPlug
 """Commands that concern one joint."""
 FIXED_TEXTS: dict[type[BoardEvent], str] = {
     Ready: "start-up complete",
@@ -254,7 +254,7 @@ def _push_force(push: Push) -> str:
     )
 
 
-def _fault_text(event: SensorFault | MotorFault) -> str:
+def _fault_text(event: PartCommand) -> str:
     if isinstance(event, MotorFault):
         return f"motor is {'restored' if event.fault == OK else describe_motor_fault(event)}"
     if event.fault in SHIFTS:

@@ -8,8 +8,8 @@ a tick, or as a `Consequence` of other events. A replay recomputes consequences 
 rest.
 
 External input is decoded into an event with all values in range, or rejected. Code that handles
-events uses one of the unions or a `match` that ends in `assert_never`, so mypy reports every place
-that a new event type affects.
+events ends in `assert_never` or asks `event_properties`, so mypy reports every place that a new
+event type affects. A plain `isinstance` filter is enough only if an omission cannot hide a failure.
 
 An event has the same form, `[tag, field, ...]`, in a resolved scenario, in a control request and in
 a spool. Commands for a board reach it as a `BoardCommand` in its observation.
@@ -388,7 +388,13 @@ Disturbance = Push | Wrench
 """A temporary external force on the body."""
 SupportCommand = Tilt | Translation
 """A motion of the support surface."""
+Perturbation = Disturbance | SupportCommand
+"""A force on the body, or a motion of its support."""
+PartCommand = SensorFault | MotorFault
+"""The start or the end of a fault of a joint's sensor or motor."""
 Plugging = Unplug | Plug
+HotPlug = Plugging | Attach
+"""The removal or the addition of a board, with or without a module."""
 Command = (
     LinkCommand
     | ReferenceChange
@@ -415,6 +421,7 @@ DECLARATIONS: dict[FailsafeSettings, type[Declaration]] = {
     SECOND: SecondRules,
 }
 """The event that records a board's failsafe settings where they differ from the scenario's."""
+AnyDeparture = Departure | MidwayDeparture
 BetweenTicks = Scheduled | Admission | Declaration | Departure
 Midway = MidwayDeparture | FrameWaived
 Consequence = (

@@ -11,7 +11,7 @@ are not those of the leg. Long columns remain memory-mapped.
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
-from typing import TypeVar
+from typing import TypeVar, assert_never
 
 import numpy as np
 from msgspec import structs
@@ -25,7 +25,9 @@ from decmesh.tabular.columns import Floats, Integers, blockwise
 from plant_server.body.foot_state import FootState
 from plant_server.body.stance import FOOT_COLUMNS, SoleContact
 from protocol.robot.biped import LEGS, SIDES
+from protocol.robot.event_properties import properties_of
 from protocol.robot.events import (
+    Disturbance,
     Event,
     FrameWaived,
     LinkChange,
@@ -220,22 +222,26 @@ def _leg_event(event: Event, boards: range) -> Event | None:
     if isinstance(event, Sides):
         groups = (tuple(i - first for i in side if i in boards) for side in event.sides)
         return Sides(tuple(filter(None, groups)))
-    if isinstance(event, Push | Wrench):
-        return _leg_disturbance(event, boards)
+    if force := properties_of(event).force:
+        return _leg_disturbance(force, boards)
     if isinstance(event, Tipping) or not all(board in boards for board in boards_of(event)):
         return None
     names = ("sender", "receiver") if isinstance(event, FrameWaived) else ("board",)
     return structs.replace(event, **{name: getattr(event, name) - first for name in names})
 
 
-def _leg_disturbance(event: Push | Wrench, boards: range) -> Push | Wrench | None:
+def _leg_disturbance(event: Disturbance, boards: range) -> Disturbance | None:
     on_trunk = any(event.link == leg[-1] for leg in LEGS)
     if not on_trunk and event.link not in boards:
         return None
     segment, share = (len(boards) - 1, 0.5) if on_trunk else (event.link - boards.start, 1.0)
-    if isinstance(event, Wrench):
-        return structs.replace(event.scaled(share), link=segment)
-    return Push(segment, share * event.force_n, event.ticks)
+    match event:
+        case Wrench():
+            return structs.replace(event.scaled(share), link=segment)
+        case Push():
+            return Push(segment, share * event.force_n, event.ticks)
+        case _:
+            assert_never(event)
 
 
 def _tipping(run: Trajectory, leg: int) -> Iterator[tuple[int, Event]]:

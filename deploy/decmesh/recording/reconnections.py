@@ -14,7 +14,7 @@ from collections.abc import Sequence
 
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.sent_fields import COUNTED, COUNTER
-from protocol.robot.events import Admission, Departure, MidwayDeparture
+from protocol.robot.events import Admission, AnyDeparture
 from protocol.robot.states import COUNTERS
 from protocol.robot.structure import Adjacency
 from protocol.wire.frames import Reason, TorqueFrame
@@ -42,7 +42,7 @@ class ReconnectionBuilder:
                     self._start_tick = tick
                 if tick > self._start_tick:
                     self._join(event)
-            elif isinstance(event, Departure | MidwayDeparture):
+            elif isinstance(event, AnyDeparture):
                 for neighbour in self._adjacency[event.board]:
                     self._limits[neighbour][VOID] += 1
                     self._retransmit(neighbour)

@@ -5,7 +5,7 @@ A board gets one command per tick, so a command can arrive later than its event.
 """
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import NamedTuple, assert_never
 
 from decmesh.recording.chunk import NO_FRAME
 from plant_server.bus.links import bus_layout
@@ -17,11 +17,15 @@ from protocol.robot.bus import BusOrder
 from protocol.robot.events import (
     Admission,
     BoardCommand,
+    Command,
     Departure,
     Event,
     FrameWaived,
+    HotPlug,
     LinkCommand,
     MidwayDeparture,
+    PartCommand,
+    Perturbation,
     ReferenceChange,
     decode_board_command,
     encode_board_command,
@@ -88,10 +92,8 @@ class RecordedRoster:
 
     def _apply(self, event: Event, previous: Event | None) -> None:
         roster = self._roster
-        if isinstance(event, LinkCommand):
-            roster.change(event)
-        elif isinstance(event, ReferenceChange):
-            roster.set_reference(event)
+        if isinstance(event, Command):
+            self._apply_command(event)
         elif isinstance(event, Admission):
             roster.admit(event.board, event.incarnation)
         elif isinstance(event, Departure):
@@ -103,6 +105,19 @@ class RecordedRoster:
             if isinstance(previous, Attach):
                 references_rad[event.link] = decode_module(previous.module).reference_rad
             roster.install(event.link, event.spec, references_rad.get(event.link, 0.0))
+
+    def _apply_command(self, command: Command) -> None:
+        """Repeat the orders that the plant sent to the boards for a command."""
+        if isinstance(command, LinkCommand):
+            self._roster.change(command)
+        elif isinstance(command, ReferenceChange):
+            self._roster.set_reference(command)
+        elif isinstance(command, Perturbation | PartCommand):
+            pass  # A board notices these only in its readings.
+        elif isinstance(command, BodyCommand | HotPlug):
+            pass  # The refit, admission or departure that follows changes the roster.
+        else:
+            assert_never(command)
 
     def _input(self, board: int, frame: TorqueFrame, events: Sequence[Event]) -> BoardInput:
         roster, senders = self._roster, self._roster.adjacency[board]

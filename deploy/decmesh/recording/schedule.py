@@ -16,14 +16,16 @@ from protocol.robot.clocks import Clock
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import (
     Admission,
+    AnyDeparture,
     Command,
+    Consequence,
+    Declaration,
     Departure,
     Event,
     FrameWaived,
-    MidwayDeparture,
+    HotPlug,
     MidwayUnplug,
     Plug,
-    Plugging,
     Ready,
     Scheduled,
     Unplug,
@@ -74,7 +76,7 @@ def _without_late_deaths(events: Sequence[tuple[int, Event]]) -> Iterator[tuple[
     for tick, event in events:
         if isinstance(event, Admission):
             absent.discard(event.board)
-        elif isinstance(event, Departure | MidwayDeparture):
+        elif isinstance(event, AnyDeparture):
             if event.board in absent:
                 continue
             absent.add(event.board)
@@ -82,12 +84,15 @@ def _without_late_deaths(events: Sequence[tuple[int, Event]]) -> Iterator[tuple[
 
 
 def _unschedulable(event: Event, scenario: Scenario) -> str | None:
+    """Return why no command reproduces an event; None if one does, or if none is needed."""
     if isinstance(event, FrameWaived):
         return "the frame was lost on the real network, and the file delivers it"
-    if isinstance(event, Departure | MidwayDeparture) and event.why != "unplugged":
+    if isinstance(event, AnyDeparture):
         detached = "the module stayed attached without its board, and the file detaches it"
-        return detached if event.board in scenario.sockets else None
-    return None
+        return detached if event.why != "unplugged" and event.board in scenario.sockets else None
+    if isinstance(event, Scheduled | Admission | Declaration | Consequence):
+        return None
+    assert_never(event)
 
 
 def _commands(events: Sequence[tuple[int, Event]], scenario: Scenario) -> list[Timed]:
@@ -108,15 +113,13 @@ def _commands(events: Sequence[tuple[int, Event]], scenario: Scenario) -> list[T
                 commands.append((tick, event))
                 if isinstance(event, Unplug):
                     ready_ticks.pop(event.board, None)
-            elif isinstance(event, Admission | Departure | MidwayDeparture):
+            elif isinstance(event, Admission | AnyDeparture):
                 (present.add if isinstance(event, Admission) else present.discard)(event.board)
                 commands += ((tick, command) for command in _uncommanded(event, tick_events))
     return commands
 
 
-def _uncommanded(
-    event: Admission | Departure | MidwayDeparture, same_tick: Sequence[Event]
-) -> Iterator[Command]:
+def _uncommanded(event: Admission | AnyDeparture, same_tick: Sequence[Event]) -> Iterator[Command]:
     """Yield the command for a board that joined or left without one."""
     if not isinstance(event, Admission):
         if not any(isinstance(other, Unplug) and other.board == event.board for other in same_tick):
@@ -129,7 +132,7 @@ def _uncommanded(
         yield Plug(event.board)
 
 
-def _unplug_of(event: Departure | MidwayDeparture) -> Unplug:
+def _unplug_of(event: AnyDeparture) -> Unplug:
     return Unplug(event.board) if isinstance(event, Departure) else MidwayUnplug(event.board)
 
 
@@ -150,9 +153,9 @@ def _effect(event: Event) -> Event | None:
     """Return an event as `_simulated_effects` yields it; None if it has no effect of its own."""
     if isinstance(event, Admission):
         return Plug(event.board)
-    if isinstance(event, Departure | MidwayDeparture):
+    if isinstance(event, AnyDeparture):
         return _unplug_of(event)
-    if isinstance(event, Command) and not isinstance(event, Plugging | Attach):
+    if isinstance(event, Command) and not isinstance(event, HotPlug):
         return event
     return None
 
@@ -164,7 +167,7 @@ def _simulated_effects(
     queue = CommandQueue(list(commands))
     start_up, present = StartUp(plant_config(scenario), queue), set(scenario.built_in)
     for tick, command in _executed(queue, end_tick):
-        if not isinstance(command, Plugging | Ready | Attach):
+        if not isinstance(command, HotPlug | Ready):
             yield tick, command
             continue
         match command:

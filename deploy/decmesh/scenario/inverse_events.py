@@ -21,7 +21,7 @@ from decmesh.scenario.schema.fault_amount import amount_of
 from decmesh.scenario.schema.units import Table, duration, in_degrees, in_ms
 from plant_server.session.link_actions import initial_link_changes
 from protocol.robot import events
-from protocol.robot.body_changes import Load, Swap
+from protocol.robot.body_changes import BodyCommand, Load, Swap
 from protocol.robot.event_text import JointCommand
 from protocol.robot.events import Command, LinkChange, LinkCommand, LinkParameters
 from protocol.robot.link_stack import LinkStack
@@ -100,7 +100,7 @@ def _end_indices(schedule: Sequence[TimedCommand], scenario: Scenario) -> dict[i
                 ends[undone[0]] = index
             elif isinstance(change, LinkChange):
                 undo[index] = before
-        elif isinstance(command, events.Plugging | Attach):
+        elif isinstance(command, events.HotPlug):
             unplug = latest.pop(command.board, None)
             if isinstance(command, events.Unplug):
                 latest[command.board] = index
@@ -138,14 +138,14 @@ def _usual_keys(command: Command, scenario: Scenario) -> Table:
         return size | _stimulus(command.stimulus)
     if isinstance(command, events.Translation):
         return {"do": "translation", "peak_to_peak_m": command.size_m} | _stimulus(command.stimulus)
-    if isinstance(command, events.Disturbance | Load | Swap):
+    if isinstance(command, events.Disturbance | BodyCommand):
         keys = _segment_event_keys(command, scenario.run.tick_s)
         return {"do": keys["do"], "segment": scenario.link_names[command.link]} | keys
     keys = _board_event_keys(command, in_ms(scenario.run.tick_s))
     return {"do": keys["do"], "joint": scenario.joints[command.board]} | keys
 
 
-def _segment_event_keys(command: events.Disturbance | Load | Swap, tick_s: float) -> Table:
+def _segment_event_keys(command: events.Disturbance | BodyCommand, tick_s: float) -> Table:
     match command:
         case events.SidewaysPush(_, _, ticks):
             force_n, direction_deg = force_and_direction(command)

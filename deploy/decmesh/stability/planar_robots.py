@@ -4,7 +4,7 @@ Each has two copies of one leg, so it moves as the robot would if both legs were
 equal legs this is the robot that `body.legs=1` gives. The holders are not part of it.
 """
 
-from typing import TypeVar
+from typing import TypeVar, assert_never
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -13,6 +13,7 @@ from decmesh.recording.legs import leg_scenario
 from decmesh.scenario.two_legs.split import PER_TORQUE, SHARED
 from decmesh.stability.bus import without_bus
 from protocol.robot.biped import PITCH_JOINTS, SEGMENTS, SIDES
+from protocol.robot.event_properties import properties_of
 from protocol.robot.events import Push, Wrench
 from protocol.robot.scenario import BoardSettings, Scenario, ScenarioEvent
 
@@ -53,11 +54,15 @@ def planar_robot(scenario: Scenario, leg: int) -> Scenario:
 
 
 def _on_both_legs(event: ScenarioEvent) -> ScenarioEvent:
-    if isinstance(event.command, Wrench):
-        return replace(event, command=event.command.scaled(2.0))
-    if not isinstance(event.command, Push):
-        return event
-    return replace(event, command=replace(event.command, force_n=2.0 * event.command.force_n))
+    match force := properties_of(event.command).force:
+        case None:
+            return event
+        case Wrench():
+            return replace(event, command=force.scaled(2.0))
+        case Push():
+            return replace(event, command=replace(force, force_n=2.0 * force.force_n))
+        case _:
+            assert_never(force)
 
 
 def _doubled(board: BoardSettings, joint: str) -> BoardSettings:

@@ -25,7 +25,8 @@ from decmesh.stability.damping import growth_at_margin_per_s
 from module_agent.assembly import SANDBOXED, CustomParts
 from module_agent.firmware.config import board_config, extra_features
 from plant_server.session.record import COMPLETE
-from protocol.robot.events import BoardFault, ReferenceChange
+from protocol.robot.event_properties import properties_of
+from protocol.robot.events import BoardFault
 from protocol.robot.gains import with_upright_gains
 from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.scenario import Scenario
@@ -156,8 +157,8 @@ def _growth_per_s(compute: Callable[[], float]) -> float:
 def _deviation_deg(run: Trajectory) -> float:
     references = np.tile([board.reference_rad for board in run.scenario.boards], (run.ticks, 1))
     for tick, event in run.events:
-        if isinstance(event, ReferenceChange):
-            references[max(tick, 0) :, event.board] = event.reference_rad
+        if change := properties_of(event).reference:
+            references[max(tick, 0) :, change.board] = change.reference_rad
     deviations = np.abs(run.controlled_rad - references) + RATE_S * np.abs(run.rates_rad_s[1:])
     weights = np.arange(1, run.ticks + 1)
     return float(np.degrees((deviations.sum(axis=1) * weights).sum() / weights.sum()))

@@ -1,12 +1,9 @@
 """The fault-free counterpart of a scenario, against which `astray_deg` is measured."""
 
-from typing import assert_never
-
 from msgspec.structs import replace
 
-from protocol.robot import events
-from protocol.robot.body_changes import Load, Swap
-from protocol.robot.modules import Attach
+from protocol.robot.event_properties import properties_of
+from protocol.robot.events import Command, Plugging
 from protocol.robot.scenario import BoardSettings, Scenario
 from protocol.robot.sensors import noises
 
@@ -14,13 +11,11 @@ from protocol.robot.sensors import noises
 def without_faults(scenario: Scenario) -> Scenario:
     """Remove link, sensor and motor faults and board outages. The seed and the hardware stay."""
     kept = tuple(event for event in scenario.events if not _is_fault(event.command, scenario))
-    references = tuple(
-        event
-        for event in scenario.leader_events
-        if isinstance(event.action.command, events.ReferenceChange)
+    for_leader = tuple(
+        event for event in scenario.leader_events if not _is_fault(event.action.command, scenario)
     )
     rig = replace(scenario.rig, link_schedule=None)
-    return replace(scenario, rig=rig, link_faults=(), events=kept, leader_events=references)
+    return replace(scenario, rig=rig, link_faults=(), events=kept, leader_events=for_leader)
 
 
 def first_baseline_differs(scenario: Scenario) -> bool:
@@ -41,16 +36,7 @@ def _may_be_noisy(board: BoardSettings) -> bool:
     return bool(noises(board.sensors)) or not board.clock.even
 
 
-def _is_fault(command: events.Command, scenario: Scenario) -> bool:
-    match command:
-        case events.LinkChange() | events.LinkRepair() | events.SensorFault() | events.MotorFault():
-            return True
-        case events.Unplug() | events.Plug():
-            # In a socket, these detach and attach a module, which changes the body.
-            return command.board not in scenario.sockets
-        case events.ReferenceChange() | events.Push() | events.Wrench():
-            return False
-        case events.Tilt() | events.Translation() | Load() | Swap() | Attach():
-            return False
-        case _:
-            assert_never(command)
+def _is_fault(command: Command, scenario: Scenario) -> bool:
+    # In a socket, a plug or an unplug attaches or detaches a module, which changes the body.
+    moves_module = isinstance(command, Plugging) and command.board in scenario.sockets
+    return properties_of(command).is_fault and not moves_module

@@ -8,12 +8,13 @@ from collections.abc import Callable, Iterator, Sequence
 from enum import StrEnum
 from itertools import groupby
 from math import ceil, degrees
-from typing import NamedTuple
+from typing import NamedTuple, assert_never
 
 from decmesh.metrics.injected.history import fault_history
 from decmesh.metrics.injected.motor_faults import motor_intervals
 from decmesh.recording.trajectory import Trajectory
 from protocol.robot.body_changes import Refit
+from protocol.robot.event_properties import properties_of
 from protocol.robot.event_text import (
     ALL_LINKS,
     EventFormatter,
@@ -25,14 +26,12 @@ from protocol.robot.event_text import (
 )
 from protocol.robot.events import (
     PERFECT,
-    Disturbance,
     LinkParameters,
-    Push,
+    Perturbation,
     ReferenceChange,
     SensorFault,
     SupportCommand,
-    Tilt,
-    Wrench,
+    Translation,
 )
 from protocol.robot.link_traces import TRACE
 from protocol.robot.modules import PLACEHOLDER
@@ -64,6 +63,19 @@ class FaultKind(StrEnum):
     """A new reference or mass. Its interval has zero length."""
     OBSERVED = "observed"
     """A problem that no command injected, such as an overloaded bus."""
+
+    @property
+    def removes_drive(self) -> bool:
+        """Whether a joint can lose its torque, so that the body may take long to sink."""
+        match self:
+            case FaultKind.OUTAGE | FaultKind.MOTOR:
+                return True
+            case FaultKind.CUT | FaultKind.LINK | FaultKind.SENSOR | FaultKind.OBSERVED:
+                return False
+            case FaultKind.PUSH | FaultKind.SUPPORT | FaultKind.CHANGE:
+                return False
+            case _:
+                assert_never(self)
 
 
 class Fault(NamedTuple):
@@ -235,8 +247,8 @@ def outages(run: Trajectory) -> Iterator[Fault]:
 def disturbances(run: Trajectory) -> Iterator[Fault]:
     """Yield the pushes, the motions of the support, and the changes of references and masses."""
     formatter = EventFormatter.from_scenario(run.scenario)
-    for tick, event in run.events:
-        if isinstance(event, Disturbance | SupportCommand):
+    for tick, event in fault_history(run).disturbances:
+        if isinstance(event, Perturbation):
             end = min(tick + _duration_ticks(event, run.tick_s), run.end_tick)
             if isinstance(event, SupportCommand):
                 target, effect, kind = "support", formatter.support_motion(event), FaultKind.SUPPORT
@@ -251,15 +263,20 @@ def disturbances(run: Trajectory) -> Iterator[Fault]:
             mass = "detached" if event.spec == PLACEHOLDER else f"{event.mass_kg:.4g} kg"
             effect = f"{formatter.segments[event.link]} {mass}"
             yield Fault(tick, tick, "mass", effect, FaultKind.CHANGE, is_lasting_change=True)
+        else:
+            assert_never(event)
 
 
-def _is_held(event: Disturbance | SupportCommand) -> bool:
-    if not isinstance(event, Wrench | Tilt):
+def _is_held(event: Perturbation) -> bool:
+    """Return whether it keeps acting after its end. A support that was only moved does not."""
+    stimulus = properties_of(event).stimulus
+    if stimulus is None or isinstance(event, Translation):
         return False
-    return abs(event.stimulus.at(event.stimulus.duration_s + 1.0).value) > HELD_MIN
+    return abs(stimulus.at(stimulus.duration_s + 1.0).value) > HELD_MIN
 
 
-def _duration_ticks(event: Disturbance | SupportCommand, tick_s: float) -> int:
-    if isinstance(event, Push):
-        return event.ticks
-    return ceil(event.stimulus.duration_s / tick_s)
+def _duration_ticks(event: Perturbation, tick_s: float) -> int:
+    properties = properties_of(event)
+    if properties.stimulus is None:
+        return properties.ticks
+    return ceil(properties.stimulus.duration_s / tick_s)

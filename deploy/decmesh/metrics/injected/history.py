@@ -7,20 +7,24 @@ intervals are not limited to the run: readers clip them.
 from collections import deque
 from functools import cached_property
 from operator import attrgetter
-from typing import NamedTuple
+from typing import NamedTuple, assert_never
 
 from decmesh.metrics.injected.intervals import NEVER, Interval
 from decmesh.metrics.injected.link_history import LinkHistory
 from decmesh.metrics.injected.part_history import PartHistory
 from decmesh.metrics.injected.unplugs import Timeline
 from decmesh.recording.trajectory import Trajectory
-from protocol.robot.body_changes import Refit
+from protocol.robot.body_changes import BodyCommand, Refit
 from protocol.robot.events import (
     Admission,
-    Departure,
+    AnyDeparture,
+    Command,
+    HotPlug,
     LinkCommand,
-    MidwayDeparture,
     MotorFault,
+    PartCommand,
+    Perturbation,
+    ReferenceChange,
     SensorFault,
 )
 from protocol.robot.modules import PLACEHOLDER
@@ -60,6 +64,8 @@ class FaultHistory:
         self.presence: list[list[Interval]] = [[] for _ in scenario.boards]
         self.outages: list[Outage] = []
         """In order of their end."""
+        self.disturbances: list[tuple[int, Perturbation | ReferenceChange | Refit]] = []
+        """The events that act on the body without being faults, each with its tick."""
         self._replay_commands()
         self._replay_boards()
 
@@ -72,19 +78,32 @@ class FaultHistory:
         sockets = self.scenario.sockets
         empty = set(sockets)
         for tick, event in self.events:
-            if isinstance(event, LinkCommand):
-                self.links.apply(tick, event)
-            elif isinstance(event, MotorFault):
-                self.motors[event.board].apply(tick, event)
-            elif isinstance(event, SensorFault):
-                self.sensors[event.board].apply(tick, event)
-            elif isinstance(event, Refit) and event.link in sockets:
-                (empty.add if event.spec == PLACEHOLDER else empty.discard)(event.link)
-            if isinstance(event, MotorFault | SensorFault | Refit):
+            if isinstance(event, Command):
+                self._apply(tick, event)
+            elif isinstance(event, Refit):
+                self.disturbances.append((tick, event))
+                if event.link in sockets:
+                    (empty.add if event.spec == PLACEHOLDER else empty.discard)(event.link)
+            if isinstance(event, PartCommand | Refit):
                 for board in empty:
                     self._end_faults(board, tick)
         for board in range(len(self.motors)):
             self._end_faults(board, NEVER)
+
+    def _apply(self, tick: int, command: Command) -> None:
+        """Note a command. The follow-up and the checks for late and lost faults see no others."""
+        if isinstance(command, LinkCommand):
+            self.links.apply(tick, command)
+        elif isinstance(command, MotorFault):
+            self.motors[command.board].apply(tick, command)
+        elif isinstance(command, SensorFault):
+            self.sensors[command.board].apply(tick, command)
+        elif isinstance(command, Perturbation | ReferenceChange):
+            self.disturbances.append((tick, command))
+        elif isinstance(command, BodyCommand | HotPlug):
+            pass  # These can fail, so the refit, admission or departure that follows counts.
+        else:
+            assert_never(command)
 
     def _end_faults(self, board: int, tick: int) -> None:
         self.motors[board].end_faults(tick)
@@ -97,7 +116,7 @@ class FaultHistory:
                 since.setdefault(event.board, max(tick, 0))
                 if outage := absent.pop(event.board, None):
                     self.outages.append(outage._replace(end_tick=tick))
-            elif isinstance(event, Departure | MidwayDeparture):
+            elif isinstance(event, AnyDeparture):
                 if (first_tick := since.pop(event.board, tick)) < tick:
                     self.presence[event.board].append(Interval(first_tick, tick))
                 if event.why != "unplugged" or event.board not in self.scenario.sockets:

@@ -7,7 +7,7 @@ never, and a supervisor may restart it at once.
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from protocol.robot.events import Admission, Departure, Event, MidwayDeparture, Plug, Unplug
+from protocol.robot.events import Admission, AnyDeparture, Event, Plug, Unplug
 from protocol.robot.scenario import Scenario
 
 Timeline = Sequence[tuple[int, Event]]
@@ -55,7 +55,7 @@ def unplug_ticks(scenario: Scenario, timeline: Timeline) -> dict[int, UnplugTick
     for position, (tick, event) in enumerate(timeline):
         if isinstance(event, Unplug) and event.board in present:
             unplugs[position] = latest[event.board] = UnplugTicks(tick)
-        elif isinstance(event, Departure | MidwayDeparture):
+        elif isinstance(event, AnyDeparture):
             present.discard(event.board)
             if (unplug := latest.pop(event.board, None)) and event.why == "unplugged":
                 unplug.departed, latest[event.board] = tick, unplug
@@ -80,7 +80,7 @@ def uncommanded_unplugs(scenario: Scenario, timeline: Timeline) -> list[tuple[in
             commanded.discard(event.board)
             if unplug := latest.pop(event.board, None):
                 unplug.plugged = unplug.admitted = max(tick, 0)
-        elif isinstance(event, Departure | MidwayDeparture) and event.why == "unplugged":
+        elif isinstance(event, AnyDeparture) and event.why == "unplugged":
             is_outage = event.board not in scenario.sockets  # A module is only detached.
             if is_outage and event.board not in commanded:
                 latest[event.board] = UnplugTicks(max(tick, 0), departed=max(tick, 0))

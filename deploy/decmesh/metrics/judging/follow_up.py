@@ -12,7 +12,7 @@ from typing import Annotated, Any, NamedTuple, Self
 
 from msgspec import UNSET, Meta, Struct, UnsetType, ValidationError, convert, structs
 
-from decmesh.metrics.injected.faults import Fault, FaultKind
+from decmesh.metrics.injected.faults import Fault
 from decmesh.metrics.injected.ledger import Ledger
 from decmesh.metrics.injected.lost_events import FaultId, LostEvent
 from decmesh.metrics.judging.durations import lasting_end, loss_end, timed_end
@@ -187,8 +187,7 @@ def open_faults(
         elif fault.end_tick < horizon_tick:
             found.append(OpenFault(fault, timed_end(scenario, fault.end_tick)))
         else:
-            is_loss = fault.kind in (FaultKind.OUTAGE, FaultKind.MOTOR)
-            slow_tick = loss_end(scenario, fault.first_tick) if is_loss else 0
+            slow_tick = loss_end(scenario, fault.first_tick) if fault.kind.removes_drive else 0
             # Without a follow-up, only a run that is long enough itself can decide.
             own_tick = horizon_tick if is_followed else lasting_end(scenario, fault.first_tick)
             found.append(OpenFault(fault, max(own_tick, slow_tick), is_lasting=True))

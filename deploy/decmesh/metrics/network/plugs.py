@@ -17,16 +17,7 @@ from decmesh.recording.epochs import Epochs
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import BLOCK_ROWS
 from protocol.robot.body_changes import Refit
-from protocol.robot.events import (
-    Admission,
-    Departure,
-    Event,
-    MidwayDeparture,
-    MotorFault,
-    Plug,
-    SensorFault,
-    Unplug,
-)
+from protocol.robot.events import Admission, AnyDeparture, Event, PartCommand, Plug, Unplug
 from protocol.robot.modules import Attach, ModuleRejection, decode_module
 from protocol.robot.states import DRIVING
 
@@ -107,7 +98,7 @@ def early_fault_lines(run: Trajectory, plugs: list[PlugTiming]) -> Iterator[tupl
             continue
         for tick, event in run.events:
             if (
-                isinstance(event, MotorFault | SensorFault)
+                isinstance(event, PartCommand)
                 and event.ticks
                 and run.joints[event.board] == plug.joint
                 and 0.0 <= (tick - plug.tick) * run.tick_s < plug.first_torque_s
@@ -147,7 +138,7 @@ def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
         elif isinstance(event, Admission):
             plug = waiting.pop(event.board, plug_at(tick, event.board))
             present[event.board] = plug, tick
-        elif isinstance(event, Departure | MidwayDeparture) and event.board in present:
+        elif isinstance(event, AnyDeparture) and event.board in present:
             plug, since = present.pop(event.board)
             yield event.board, plug, range(since, tick)
     yield from ((board, plug, range(0)) for board, plug in waiting.items())
@@ -165,7 +156,7 @@ def _plug_events(run: Trajectory) -> Iterator[tuple[int, Event]]:
             continue
         if isinstance(event, Admission):
             occupied.add(event.board)
-        elif isinstance(event, Unplug | Departure | MidwayDeparture):
+        elif isinstance(event, Unplug | AnyDeparture):
             occupied.discard(event.board)
         if not (isinstance(event, Plug) and event.board in occupied):
             yield tick, event

@@ -16,7 +16,8 @@ from decmesh.recording.changing_body import Boards, bodies
 from decmesh.recording.legs import sole_column
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats
-from protocol.robot.events import Push, Wrench
+from protocol.robot.event_properties import properties_of
+from protocol.robot.events import Disturbance, Push
 from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.structure import GROUND
 
@@ -103,21 +104,21 @@ def _midway(states: Points) -> Points:
     return (states[:-1] + states[1:]) / 2.0
 
 
-def _loads(run: Trajectory) -> Iterator[tuple[Push | Wrench, Floats]]:
+def _loads(run: Trajectory) -> Iterator[tuple[Disturbance, Floats]]:
     """Yield each push and wrench that acts in these rows, with its factor in each tick."""
     for tick, event in run.events:
-        if not isinstance(event, Push | Wrench) or tick >= run.end_tick:
+        if (load := properties_of(event).force) is None or tick >= run.end_tick:
             continue
         first = run.start_tick - max(tick, 0)
-        if isinstance(event, Push) and first >= event.ticks:
+        if isinstance(load, Push) and first >= load.ticks:
             continue
         ages = np.arange(first, first + run.ticks)
-        if isinstance(event, Push):
-            yield event, ((ages >= 0) & (ages < event.ticks)).astype(np.float64)
+        if isinstance(load, Push):
+            yield load, ((ages >= 0) & (ages < load.ticks)).astype(np.float64)
             continue
-        stimulus, math = event.stimulus, run.scenario.run.math
+        stimulus, math = load.stimulus, run.scenario.run.math
         shares = np.where(ages >= 0, stimulus.at(stimulus.duration_s, math).value, 0.0)
         varying = (ages >= 0) & (ages < ceil(stimulus.duration_s / run.tick_s))
         times_s = (ages[varying] + 0.5) * run.tick_s
         shares[varying] = [stimulus.at(time_s, math).value for time_s in times_s.tolist()]
-        yield event, shares
+        yield load, shares

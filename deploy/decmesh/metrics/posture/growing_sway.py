@@ -22,7 +22,7 @@ from decmesh.metrics.posture.indices import SAMPLES_PER_S, Variable
 from decmesh.metrics.posture.steady_stretches import steady_stretches
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats, blocks
-from protocol.robot.events import ReferenceChange
+from protocol.robot.event_properties import properties_of
 
 LARGE_RAD, LARGE_RATIO = radians(2.0), 4.0
 SMALL_RAD, SMALL_RATIO, LATE_RATIO = radians(0.1), 2.0, 1.2
@@ -99,8 +99,8 @@ def _is_straight(columns: Sequence[Floats]) -> bool:
 def _references_rad(run: Trajectory, time_s: float) -> list[float]:
     references_rad = [board.reference_rad for board in run.scenario.boards]
     for tick, event in run.events:
-        if isinstance(event, ReferenceChange) and tick * run.tick_s <= time_s:
-            references_rad[event.board] = event.reference_rad
+        if (change := properties_of(event).reference) and tick * run.tick_s <= time_s:
+            references_rad[change.board] = change.reference_rad
     return references_rad[: len(run.scenario.built_in)]
 
 

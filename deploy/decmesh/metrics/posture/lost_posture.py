@@ -30,7 +30,8 @@ from decmesh.metrics.posture.indices import SAMPLES_PER_S, Samples, Variable
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Flags, Floats, Integers, blocks
 from plant_server.session.undriven_joints import undriven_states
-from protocol.robot.events import ReferenceChange, SensorFault, Unplug
+from protocol.robot.event_properties import properties_of
+from protocol.robot.events import SensorFault, Unplug
 from protocol.robot.modules import Attach, Module, ModuleRejection, decode_module
 from protocol.robot.scenario import BoardSettings, Controls
 from protocol.robot.sensors import SHIFTS
@@ -304,12 +305,12 @@ def _setpoints(run: Trajectory, board: int) -> list[Setpoint]:
         (tick, event.board) for tick, event in run.events if isinstance(event, ModuleRejection)
     }
     for tick, event in run.events:
-        if not isinstance(event, ReferenceChange | Attach | Unplug) or event.board != board:
-            continue
-        if isinstance(event, ReferenceChange):
+        if (change := properties_of(event).reference) and change.board == board:
             latest = setpoints[-1]
-            setpoints.append(latest._replace(tick=max(tick, 0), reference_rad=event.reference_rad))
-        elif settings.socket and (tick, board) not in rejected:
+            setpoints.append(latest._replace(tick=max(tick, 0), reference_rad=change.reference_rad))
+        elif isinstance(event, Attach | Unplug) and event.board == board:
+            if not settings.socket or (tick, board) in rejected:
+                continue
             if isinstance(event, Attach):
                 at_boot = _at_boot(decode_module(event.module))
             setpoints.append(at_boot._replace(tick=max(tick, 0)))

@@ -21,7 +21,7 @@ from decmesh.tabular.columns import Floats, Integers
 from plant_server.body.stance import TrunkState
 from plant_server.session.record import COMPLETE
 from protocol.robot.biped import ANKLES, SIDES
-from protocol.robot.events import Push, Wrench
+from protocol.robot.events import Disturbance, Push
 from protocol.robot.hardware import GRAVITY_M_S2
 
 TILT_MAX_RAD, SHIFT_MAX_M = radians(5.0), 0.02
@@ -146,7 +146,7 @@ def _final_window(run: Trajectory) -> Trajectory | None:
     return run.rows(slice(run.ticks - ticks, run.ticks))
 
 
-def _acts_after(load: Push | Wrench, ticks: int, run: Trajectory) -> bool:
+def _acts_after(load: Disturbance, ticks: int, run: Trajectory) -> bool:
     if isinstance(load, Push):
         return 0 < ticks <= load.ticks
     time_s = (ticks - 0.5) * run.tick_s
@@ -156,7 +156,7 @@ def _acts_after(load: Push | Wrench, ticks: int, run: Trajectory) -> bool:
 def _leans_on_push(last: Trajectory, direction: complex, edge_m: float) -> bool:
     """Return whether a push or wrench still acts, and the feet press on no edge of the polygon."""
     if not any(
-        isinstance(event, Push | Wrench) and _acts_after(event, last.end_tick - tick, last)
+        isinstance(event, Disturbance) and _acts_after(event, last.end_tick - tick, last)
         for tick, event in last.events
     ):
         return False

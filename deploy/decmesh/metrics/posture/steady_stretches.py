@@ -11,19 +11,14 @@ from typing import NamedTuple
 
 from decmesh.metrics.injected.faults import DEAD, link_faults
 from decmesh.recording.trajectory import Trajectory
+from protocol.robot.event_properties import properties_of
 from protocol.robot.events import (
     PERFECT,
     Admission,
+    AnyDeparture,
     BoardFault,
     Command,
-    Departure,
     LinkParameters,
-    MidwayDeparture,
-    MotorFault,
-    Push,
-    SensorFault,
-    SupportCommand,
-    Wrench,
 )
 from protocol.robot.link_traces import has_trace_keys
 from protocol.robot.stimuli import Prts, Sines, Stimulus
@@ -32,7 +27,7 @@ from protocol.robot.structure import all_pairs
 WINDOW_S = 1.0
 OUTAGE_LOSS = 0.25
 """A trace's outage has at least this loss, or a delay beyond the shortest lumped delay."""
-Change = Command | Admission | Departure | MidwayDeparture | BoardFault
+Change = Command | Admission | AnyDeparture | BoardFault
 
 
 class SteadyStretch(NamedTuple):
@@ -63,8 +58,8 @@ def disturbance_times_s(run: Trajectory) -> list[float]:
         time_s = max(tick, 0) * run.tick_s
         if isinstance(event, Change) and (tick in outage_ticks or not has_trace_keys(event)):
             cuts_s.add(time_s)
-        if isinstance(event, Push | SensorFault | MotorFault):
-            cuts_s.add(time_s + event.ticks * run.tick_s)
+        if ticks := properties_of(event).ticks:
+            cuts_s.add(time_s + ticks * run.tick_s)
     start_s, end_s = run.start_tick * run.tick_s, run.end_tick * run.tick_s
     return [start_s, *sorted(cut_s for cut_s in cuts_s if start_s < cut_s < end_s), end_s]
 
@@ -72,8 +67,8 @@ def disturbance_times_s(run: Trajectory) -> list[float]:
 def stimuli(run: Trajectory) -> Iterator[tuple[float, Stimulus]]:
     """Yield each stimulus with the time of its start."""
     for tick, event in run.events:
-        if isinstance(event, Wrench | SupportCommand):
-            yield max(tick, 0) * run.tick_s, event.stimulus
+        if (stimulus := properties_of(event).stimulus) is not None:
+            yield max(tick, 0) * run.tick_s, stimulus
 
 
 def _outage_ticks(run: Trajectory) -> set[int]:

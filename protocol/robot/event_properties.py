@@ -1,0 +1,116 @@
+"""The properties of each kind of event, for code that a forgotten kind would mislead.
+
+A filter such as `isinstance(event, Push)` skips a new kind of command without an error. Where that
+could turn a failure into a pass, the caller reads a property instead. The record has no defaults
+and the `match` is exhaustive, so mypy requires every property of a new command.
+"""
+
+from typing import NamedTuple, assert_never
+
+from protocol.robot import events
+from protocol.robot.body_changes import Load, Swap
+from protocol.robot.modules import Attach
+from protocol.robot.stimuli import Stimulus
+
+
+class EventProperties(NamedTuple):
+    """The effects of an event that the judgement and the conflict checks depend on."""
+
+    is_fault: bool
+    """Whether it starts or ends a fault. A plug or unplug of a socket only changes the body."""
+    force: events.Disturbance | None
+    """The external force that it applies to a segment."""
+    reference: events.ReferenceChange | None
+    """The setpoint against which its joint is judged from then on."""
+    ticks: int
+    """The time after which it ends without a further command; 0 if it has no such timer."""
+    stimulus: Stimulus | None
+    """The waveform that it starts."""
+    planar_feature: str | None
+    """The name of the feature, if a robot with two legs cannot execute it."""
+
+
+_NO_COMMAND = EventProperties(
+    is_fault=False, force=None, reference=None, ticks=0, stimulus=None, planar_feature=None
+)
+
+
+def properties_of(event: events.Event) -> EventProperties:  # noqa: PLR0911 - one case per kind
+    """Return the properties of an event. Only commands have any."""
+    if not isinstance(event, events.Command):
+        return _NO_COMMAND
+    match event:
+        case events.LinkChange() | events.LinkRepair() | events.Unplug() | events.Plug():
+            return EventProperties(
+                is_fault=True,
+                force=None,
+                reference=None,
+                ticks=0,
+                stimulus=None,
+                planar_feature=None,
+            )
+        case events.SensorFault() | events.MotorFault():
+            return EventProperties(
+                is_fault=True,
+                force=None,
+                reference=None,
+                ticks=event.ticks,
+                stimulus=None,
+                planar_feature=None,
+            )
+        case events.ReferenceChange():
+            return EventProperties(
+                is_fault=False,
+                force=None,
+                reference=event,
+                ticks=0,
+                stimulus=None,
+                planar_feature=None,
+            )
+        case events.Push():
+            return EventProperties(
+                is_fault=False,
+                force=event,
+                reference=None,
+                ticks=event.ticks,
+                stimulus=None,
+                planar_feature=None,
+            )
+        case events.Wrench():
+            return EventProperties(
+                is_fault=False,
+                force=event,
+                reference=None,
+                ticks=0,
+                stimulus=event.stimulus,
+                planar_feature=None,
+            )
+        case events.Tilt() | events.Translation():
+            return EventProperties(
+                is_fault=False,
+                force=None,
+                reference=None,
+                ticks=0,
+                stimulus=event.stimulus,
+                planar_feature="a moving support",
+            )
+        case Load() | Swap():
+            return EventProperties(
+                is_fault=False,
+                force=None,
+                reference=None,
+                ticks=0,
+                stimulus=None,
+                planar_feature="a load or a replaced segment",
+            )
+        case Attach():
+            return EventProperties(
+                is_fault=False,
+                force=None,
+                reference=None,
+                ticks=0,
+                stimulus=None,
+                planar_feature="a module",
+            )
+        case _:
+            assert_never(event)
