@@ -8,9 +8,14 @@ and the `match` is exhaustive, so mypy requires every property of a new command.
 from typing import NamedTuple, assert_never
 
 from protocol.robot import events
-from protocol.robot.body_changes import Load, Swap
+from protocol.robot.body_changes import BodyCommand, Load, Swap
 from protocol.robot.modules import Attach
 from protocol.robot.stimuli import Stimulus
+
+ElectronicCommand = (
+    events.LinkCommand | events.PartCommand | events.Plugging | events.ReferenceChange
+)
+MechanicalCommand = events.Perturbation | BodyCommand | Attach
 
 
 class EventProperties(NamedTuple):
@@ -35,11 +40,19 @@ _NO_COMMAND = EventProperties(
 )
 
 
-def properties_of(event: events.Event) -> EventProperties:  # noqa: PLR0911 - one case per kind
+def properties_of(event: events.Event) -> EventProperties:
     """Return the properties of an event. Only commands have any."""
     if not isinstance(event, events.Command):
         return _NO_COMMAND
-    match event:
+    if isinstance(event, ElectronicCommand):
+        return _of_electronic_command(event)
+    if isinstance(event, MechanicalCommand):
+        return _of_mechanical_command(event)
+    assert_never(event)
+
+
+def _of_electronic_command(command: ElectronicCommand) -> EventProperties:
+    match command:
         case events.LinkChange() | events.LinkRepair() | events.Unplug() | events.Plug():
             return EventProperties(
                 is_fault=True,
@@ -54,7 +67,7 @@ def properties_of(event: events.Event) -> EventProperties:  # noqa: PLR0911 - on
                 is_fault=True,
                 force=None,
                 reference=None,
-                ticks=event.ticks,
+                ticks=command.ticks,
                 stimulus=None,
                 planar_feature=None,
             )
@@ -62,27 +75,33 @@ def properties_of(event: events.Event) -> EventProperties:  # noqa: PLR0911 - on
             return EventProperties(
                 is_fault=False,
                 force=None,
-                reference=event,
+                reference=command,
                 ticks=0,
                 stimulus=None,
                 planar_feature=None,
             )
+        case _:
+            assert_never(command)
+
+
+def _of_mechanical_command(command: MechanicalCommand) -> EventProperties:
+    match command:
         case events.Push():
             return EventProperties(
                 is_fault=False,
-                force=event,
+                force=command,
                 reference=None,
-                ticks=event.ticks,
+                ticks=command.ticks,
                 stimulus=None,
                 planar_feature=None,
             )
         case events.Wrench():
             return EventProperties(
                 is_fault=False,
-                force=event,
+                force=command,
                 reference=None,
                 ticks=0,
-                stimulus=event.stimulus,
+                stimulus=command.stimulus,
                 planar_feature=None,
             )
         case events.Tilt() | events.Translation():
@@ -91,7 +110,7 @@ def properties_of(event: events.Event) -> EventProperties:  # noqa: PLR0911 - on
                 force=None,
                 reference=None,
                 ticks=0,
-                stimulus=event.stimulus,
+                stimulus=command.stimulus,
                 planar_feature="a moving support",
             )
         case Load() | Swap():
@@ -113,4 +132,4 @@ def properties_of(event: events.Event) -> EventProperties:  # noqa: PLR0911 - on
                 planar_feature="a module",
             )
         case _:
-            assert_never(event)
+            assert_never(command)

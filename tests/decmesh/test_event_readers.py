@@ -31,6 +31,7 @@ from plant_server.session.control import Control
 from plant_server.session.record import COMPLETE, Outcome, TickRecord
 from plant_server.session.watch import PlantWatch
 from plant_server.spool.spool import SpoolWriter, read_spool
+from protocol.robot.event_properties import properties_of
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import COMMANDS, EVENTS, Consequence, FrameWaived, check_event, values_of
 from protocol.robot.named_events import event_from_fields
@@ -80,6 +81,26 @@ def test_every_event_can_be_formatted_and_summarised(tag: str, data: st.DataObje
     timeline(trajectory)
     faults = RunAnalysis(trajectory).summary["faults"]
     assert bool(faults) == (tag == "fault")
+
+
+@pytest.mark.parametrize("tag", COMMANDS)
+@PROPERTY_SETTINGS
+@given(data=st.data())
+def test_the_properties_of_every_command_agree_with_its_fields_and_its_interval(
+    tag: str, data: st.DataObject
+) -> None:
+    """A subclass matches the case of its base, so mypy cannot check its properties."""
+    command = data.draw(events_of_kind(EVENTS[tag], 3))
+    found = properties_of(command)
+    assert found.ticks == getattr(command, "ticks", 0)
+    assert found.stimulus == getattr(command, "stimulus", None)
+    assert bool(found.reference) == hasattr(command, "reference_rad")
+    assert bool(found.force) == any(name.endswith("_n") for name in command.__struct_fields__)
+    intervals = RunAnalysis(replace(short(), events=[(7, command)])).ledger.intervals
+    if found.force or found.reference or found.stimulus:
+        assert [each.first_tick for each in intervals] == [7]
+    elif intervals:
+        assert found.is_fault
 
 
 @EVERY_EVENT

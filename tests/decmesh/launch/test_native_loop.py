@@ -27,7 +27,7 @@ from module_agent.backend import BACKEND_VARIABLE
 from plant_server.body.native import NativeBody
 from plant_server.native.block import Block, Detail
 from plant_server.session.record import CUT_OFF, TickRecord
-from protocol.robot.events import MotorFault, SensorFault
+from protocol.robot.events import COMMANDS, MotorFault, SensorFault, tag_of
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import ProtocolError
 from tests.decmesh.launch.random_robots import random_scenario
@@ -37,6 +37,13 @@ pytestmark = pytest.mark.skipif(not LOOP_AVAILABLE, reason="installed without a 
 
 ROOT = Path(__file__).parents[3]
 SEEDS = range(int(os.environ.get("DECMESH_LOOP_SEEDS", "32")))
+UNDRAWN_COMMANDS = {
+    *("heal", "swap", "unplug_midway"),
+    *("sideways_push", "stacked_sensor", "protected_sensor"),
+}
+"""The commands that random planar robots lack. The native loop ignores plant state that is not
+exported to it, so a new command must be compared.
+"""
 
 
 def bits(value: Any) -> bytes:
@@ -113,6 +120,7 @@ def compare(seed: int, legs: int = 1, *, spare_links: bool = False) -> Counter[s
     seen[plant.outcome(0.0).ending] += 1
     seen[scenario.run.engine] += 1
     scheduled = [event.command for event in scenario.events]
+    seen.update(f"command {tag_of(command)}" for command in scheduled)
     seen.update(command.fault for command in scheduled if isinstance(command, SensorFault))
     seen.update(f"motor {each.fault}" for each in scheduled if isinstance(each, MotorFault))
     return seen
@@ -151,6 +159,8 @@ def test_blocks_equal_the_ticks_of_the_python_plant() -> None:
         *("motor off", "motor weak", "motor stuck", "motor jammed"),
         *("DELIVERED", "DROPPED", "SKIPPED"),
     }
+    undrawn = {tag for tag in COMMANDS if f"command {tag}" not in seen}
+    assert undrawn <= UNDRAWN_COMMANDS, "add the new command to random_robots.py"
 
 
 @pytest.mark.slow
