@@ -355,3 +355,8 @@ class BoardSettings(
     def sensor_names(self) -> tuple[SensorName, ...]:
         """Names of the board's sensors."""
         return sensors_of(self.sensors, imu=self.imu, force_plate=self.force_plate)
+
+
+def lockstep_overrides(transport: object) -> tuple[str, ...]:
+    """Return the overrides that run a realtime scenario with this `rig.transport` in lockstep."""
+    return ("run.mode=lockstep", *["rig.transport=stream"] * (transport == "datagram"))

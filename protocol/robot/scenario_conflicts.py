@@ -1,0 +1,294 @@
+"""Values of a resolved scenario that contradict each other, each reported as `path: reason`.
+
+`conflicts` also calls the checks of the other `*_conflicts` modules. A misplaced board or link is
+reported alone, because the remaining checks need a valid structure.
+"""
+
+from collections.abc import Iterator
+
+from msgspec import structs
+
+from protocol.robot.biped import (
+    shape_conflicts,
+)
+from protocol.robot.biped_conflicts import feature_conflicts, unsupported_command
+from protocol.robot.bus import broadcast_conflicts, bus_conflicts
+from protocol.robot.compact_limits import AGE_NONE, EPOCH_MAX, ROUND_MAX
+from protocol.robot.compiled_conflicts import compiled_conflicts
+from protocol.robot.events import (
+    Command,
+    EventError,
+    LinkRepair,
+    check_event,
+)
+from protocol.robot.network import network_of
+from protocol.robot.network_conflicts import placement_conflicts
+from protocol.robot.quorum import quorum_conflicts, rounds_min
+from protocol.robot.settings import lockstep_overrides
+from protocol.robot.step_conflicts import TO_CONTROLLER, step_conflicts
+from protocol.robot.structure import GROUND, NEIGHBOURS_MAX, Adjacency, Structure
+from protocol.robot.unchecked_scenario import UncheckedScenario
+
+
+def conflicts(scenario: UncheckedScenario) -> Iterator[str]:
+    """Yield each conflict as `path: reason`."""
+    boards, joints = scenario.boards, scenario.joints
+    misplaced = list(_parent_conflicts(scenario)) or list(_socket_conflicts(scenario))
+    misplaced = misplaced or list(_biped_conflicts(scenario))
+    misplaced = misplaced or list(placement_conflicts(scenario.network, joints))
+    misplaced = misplaced or list(_spare_link_conflicts(scenario))
+    if misplaced:
+        yield from misplaced
+        return
+    adjacency = scenario.adjacency
+    for i in sorted(scenario.compiled):
+        yield from compiled_conflicts(boards[i], scenario.rig)
+    yield from _step_conflicts(scenario)
+    yield from _election_conflicts(scenario)
+    if len(scenario.link_names) != len(boards):
+        yield f"link_names: {len(scenario.link_names)} names for {len(boards)} boards"
+    first: dict[str, int] = {}
+    for i, board in enumerate(boards):
+        if first.setdefault(board.joint, i) != i:
+            yield f"board.{i}.joint: duplicate joint name {board.joint!r}"
+        if (board.ticks_per_period is None) != (scenario.realtime is None):
+            yield f"board.{i}.ticks_per_period: required in realtime and not allowed in lockstep"
+    for i, link in enumerate(scenario.link_faults):
+        pairs = ((link.sender, link.receiver),)
+        yield from _command_conflicts(f"link.{i}", LinkRepair(pairs), joints, adjacency)
+    yield from _event_conflicts(scenario)
+    for ankle in scenario.ankles if scenario.run.free_foot else ():
+        if boards[ankle].foot is None:
+            yield f'board.{ankle}.foot: required with run.engine = "mujoco"'
+    yield from _rig_conflicts(scenario, joints)
+    yield from _mcu_conflicts(scenario)
+    yield from _bus_conflicts(scenario)
+    yield from _compact_conflicts(scenario)
+
+
+def _spare_link_conflicts(scenario: UncheckedScenario) -> Iterator[str]:
+    if not scenario.spare_links:
+        return
+    if not scenario.has_step_boards:
+        yield from _relay_conflicts(scenario)
+    elif scenario.bus is not None and scenario.bus.broadcast:
+        yield (
+            "network.spare_links: not supported with bus.broadcast; set network.spare_links=[], or"
+            " set bus.broadcast=false and forward frames in the firmware"
+        )
+    for joint, others in zip(scenario.joints, scenario.adjacency, strict=True):
+        if len(others) > NEIGHBOURS_MAX:
+            yield (
+                f"network.spare_links: {joint} has {len(others)} links, above the limit of"
+                f" {NEIGHBOURS_MAX}; connect a spare link to another board"
+            )
+
+
+def _relay_conflicts(scenario: UncheckedScenario) -> Iterator[str]:
+    """Yield the features with which built-in boards cannot forward frames over spare links."""
+    firmware = {
+        "real chips (serial)": bool(scenario.rig.serial),
+        "emulated microcontrollers (mcu) that run the whole firmware": any(
+            board.has_mailbox_firmware for board in scenario.boards
+        ),
+    }
+    for feature in filter(firmware.__getitem__, firmware):
+        yield (
+            f"network.spare_links: not supported with {feature}; set network.spare_links=[], or"
+            f" {TO_CONTROLLER}"
+        )
+    unsupported = {
+        "a shared bus ([bus])": scenario.bus is not None,
+        'election.medium = "wireless"': scenario.election.air is not None,
+        'run.link_frame = "compact"': scenario.run.link_frame == "compact",
+    }
+    for feature, applies in unsupported.items():
+        if applies:
+            yield f"network.spare_links: not supported with {feature}; set network.spare_links=[]"
+
+
+def _event_conflicts(scenario: UncheckedScenario) -> Iterator[str]:
+    joints, adjacency = scenario.joints, scenario.adjacency
+    for key, events in (("event", scenario.events), ("rig.late_plugs", scenario.rig.late_plugs)):
+        for i, event in enumerate(events):
+            yield from _command_conflicts(f"{key}.{i}", event.command, joints, adjacency)
+    for i, leader_event in enumerate(scenario.leader_events):
+        action, key = leader_event.action, f"leader_events.{i}"
+        if action.leg >= len(scenario.legs):
+            yield f"{key}: the robot has no leg {action.leg}"
+        yield from _command_conflicts(key, action.command, joints, adjacency)
+
+
+def _biped_conflicts(scenario: UncheckedScenario) -> Iterator[str]:
+    for i, event in enumerate(scenario.events):
+        if reason := unsupported_command(event.command, two_legs=scenario.body is not None):
+            yield f"event.{i}: {reason}"
+    if scenario.body is None:
+        return
+    # A chip that runs only a control law leaves the board's firmware on the host.
+    boards = [structs.replace(one, mcu=None) if one.compiled else one for one in scenario.boards]
+    yield from feature_conflicts(boards, rig=scenario.rig, election=scenario.election)
+    yield from shape_conflicts(scenario.body, scenario.joints, scenario.structure.parents)
+    if not scenario.run.free_foot:
+        yield 'run.engine: two legs need "mujoco"'
+
+
+def _election_conflicts(scenario: UncheckedScenario) -> Iterator[str]:
+    election = scenario.election
+    realtime = scenario.realtime
+    round_ticks = 1 if realtime is None else realtime.ticks_per_round
+    if election.enabled and election.rounds >= election.period_ticks // round_ticks:
+        yield (
+            f"election.rounds: {election.rounds} rounds plus the opening round do not fit into a "
+            f"period of {election.period_ticks} ticks; use fewer rounds or increase"
+            " election.period_s"
+        )
+    if election.air is not None and election.protocol != "max-consensus":
+        yield (
+            f"election.protocol: {election.protocol} needs individual messages, but the wireless"
+            f" channel delivers only sums; set {_to_wired(scenario)}"
+        )
+    if election.has_quorum:
+        voters = len(scenario.built_in)
+        yield from quorum_conflicts(
+            voters=voters,
+            hops=network_of(
+                Structure(scenario.structure.parents[:voters]), scenario.spare_links
+            ).hops,
+            rounds=election.rounds,
+            keeps_last=election.incomplete == "keep-last",
+            fitting_rounds=election.period_ticks // round_ticks - 1,
+        )
+
+
+def _parent_conflicts(scenario: UncheckedScenario) -> Iterator[str]:
+    for i, board in enumerate(scenario.boards):
+        if board.parent is not None and board.parent >= i:
+            yield f"board.{i}.parent: board {board.parent} must be listed before its child"
+            return
+        if board.parent == GROUND and not scenario.has_two_legs:
+            yield f"board.{i}.parent: a second chain needs a body with two legs"
+            return
+    for i, neighbours in enumerate(scenario.structure.adjacency):
+        if len(neighbours) > NEIGHBOURS_MAX:
+            yield f"board.{i}: {len(neighbours)} neighbours exceed the limit of {NEIGHBOURS_MAX}"
+
+
+def _socket_conflicts(scenario: UncheckedScenario) -> Iterator[str]:
+    built_in = scenario.built_in
+    for i in sorted(scenario.sockets):
+        if i in built_in or scenario.structure.parents[i] not in built_in:
+            yield f"board.{i}.socket: a socket must come after all boards and stand on one of them"
+
+
+def _rig_conflicts(scenario: UncheckedScenario, joints: list[str]) -> Iterator[str]:
+    for table in ("commands", "addresses", "firmware", "serial"):
+        for joint in getattr(scenario.rig, table):
+            if joint not in joints:
+                yield f"rig.{table}: the body has no joint {joint!r}"
+    for board in scenario.boards:
+        key = f"board.{board.joint}"
+        if board.joint in scenario.rig.serial and board.mcu is not None:
+            yield f"{key}.serial: a real chip cannot also be emulated by mcu; remove one of them"
+        elif board.joint in scenario.rig.serial and board.step is None:
+            yield f"{key}.serial: needs the source that the chip runs; set {key}.source"
+    custom_classes = [scenario.election.rule, *(board.controller for board in scenario.boards)]
+    for custom in custom_classes:
+        if custom is not None and custom.module not in scenario.rig.sources:
+            yield f"rig.sources: no file is listed for module {custom.module}"
+
+
+def _mcu_conflicts(scenario: UncheckedScenario) -> Iterator[str]:
+    for i, board in enumerate(scenario.boards):
+        custom_elf = board.mcu is not None and board.mcu.elf_sha256 is not None
+        if board.step is None and custom_elf != (board.joint in scenario.rig.firmware):
+            yield f"board.{i}.mcu.elf_sha256: requires a file in rig.firmware, and vice versa"
+        if board.mcu is None:
+            continue
+        runs_firmware = board.compiled is None
+        unsupported = {
+            f"in realtime; set {_to_lockstep(scenario)}, or run a controller in C without mcu": (
+                scenario.realtime is not None
+            ),
+            "with a custom controller in Python; write it in C (controller=FILE.c:FUNCTION)": (
+                runs_firmware and board.controller is not None
+            ),
+            f"with a custom rule (election.rule); put it in mcu.elf, or {TO_CONTROLLER}": (
+                runs_firmware and scenario.election.rule is not None
+            ),
+            f'with election.protocol = "event-triggered"; choose another one, or {TO_CONTROLLER}': (
+                runs_firmware and scenario.election.protocol == "event-triggered"
+            ),
+            f"with board.{i}.command; remove one of them": board.joint in scenario.rig.commands,
+            "for a socket": board.socket,
+        }
+        for condition, applies in unsupported.items():
+            if applies:
+                yield f"board.{i}.mcu: emulation is not supported {condition}"
+
+
+def _step_conflicts(scenario: UncheckedScenario) -> Iterator[str]:
+    if scenario.has_step_boards:
+        yield from step_conflicts(
+            scenario.boards[: scenario.holders.start],
+            rig=scenario.rig,
+            election=scenario.election,
+            bus=scenario.bus,
+            in_realtime=scenario.realtime is not None,
+            to_lockstep=_to_lockstep(scenario),
+            to_wired=_to_wired(scenario),
+        )
+
+
+def _bus_conflicts(scenario: UncheckedScenario) -> Iterator[str]:
+    if scenario.bus is None:
+        return
+    if scenario.realtime is not None:
+        yield f"bus: not supported in realtime; set {_to_lockstep(scenario)} or remove [bus]"
+    if scenario.election.air is not None:
+        yield f"bus: cannot carry wireless elections; set {_to_wired(scenario)} or remove [bus]"
+    yield from bus_conflicts(scenario.bus, scenario.run.tick_s)
+    yield from broadcast_conflicts(scenario.bus, has_step_boards=scenario.has_step_boards)
+
+
+def _compact_conflicts(scenario: UncheckedScenario) -> Iterator[str]:
+    """Yield each setting that the compact frame cannot carry, as `path: reason`."""
+    if scenario.run.link_frame != "compact" or scenario.has_step_boards:
+        return
+    election, boards = scenario.election, len(scenario.boards)
+    # In realtime a sample can wait a period at the sender, and another at the receiver.
+    hop_ticks = max(2 * (board.ticks_per_period or 0) or 1 for board in scenario.boards)
+    epochs = scenario.run.ticks // election.period_ticks
+    unsupported = {
+        "a wireless election, whose levels need 40 bits": election.air is not None,
+        f"election.rounds = {election.rounds} (at most {ROUND_MAX})": (
+            election.enabled and election.rounds > ROUND_MAX
+        ),
+        f"a run of {epochs} epochs (at most {EPOCH_MAX})": election.enabled and epochs > EPOCH_MAX,
+        f"{boards} boards, whose samples can be {boards * hop_ticks} ticks old"
+        f" (at most {AGE_NONE - 1})": boards * hop_ticks >= AGE_NONE,
+    }
+    for setting, applies in unsupported.items():
+        if applies:
+            yield f'run.link_frame: "compact" does not support {setting}; use "full"'
+
+
+def _to_lockstep(scenario: UncheckedScenario) -> str:
+    return " and ".join(lockstep_overrides(scenario.rig.transport))
+
+
+def _to_wired(scenario: UncheckedScenario) -> str:
+    """Return the overrides for a wired election, which may need more rounds."""
+    election = scenario.election
+    hops = Structure(scenario.structure.parents[: len(scenario.built_in)]).diameter
+    rounds = rounds_min(hops) if election.has_quorum else hops
+    return "election.medium=wired" + f" and election.rounds={rounds}" * (rounds > election.rounds)
+
+
+def _command_conflicts(
+    path: str, command: Command, joints: list[str], adjacency: Adjacency
+) -> Iterator[str]:
+    try:
+        check_event(command, joints, adjacency)
+    except EventError as error:
+        yield f"{path}: {error}"
