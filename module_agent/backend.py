@@ -14,6 +14,7 @@ from module_agent.firmware.calling_board import CallingBoard
 from module_agent.firmware.config import BoardConfig
 from protocol.edits import BACKEND_VARIABLE as BACKEND_VARIABLE  # noqa: PLC0414 - part of the interface
 from protocol.edits import board_edits, edits_text, is_edited
+from protocol.robot.election_protocols import find_protocol
 
 T = TypeVar("T")
 CHIP_HOST_SOURCES = (
@@ -99,12 +100,11 @@ def _obstacle(config: BoardConfig) -> str | None:
 
 
 def _unsupported_features(config: BoardConfig) -> list[str]:
-    realtime = config.cadence is not None
+    realtime, protocol = config.cadence is not None, find_protocol(config.protocol)
     used = {
         "recording an external neighbour": bool(config.foreign_links) and not realtime,
         "a custom controller in realtime": realtime and config.controller is not None,
         "a custom election rule in realtime": realtime and config.rule is not None,
-        "the event-triggered protocol in realtime": realtime
-        and config.protocol == "event-triggered",
+        f"{protocol.description} in realtime": realtime and not protocol.has_c_version,
     }
     return [feature for feature, is_used in used.items() if is_used]

@@ -43,6 +43,7 @@ from module_agent.firmware.sensing.delay_line import DelayLine
 from module_agent.firmware.sensing.readings import Sensing
 from module_agent.firmware.sensing.sensors import JointSensors, SocketSensor, TiltedSupport
 from protocol.robot.clocks import Clock
+from protocol.robot.election_protocols import find_protocol
 from protocol.robot.hardware import STEADY
 from protocol.wire.frames import Observation
 
@@ -164,6 +165,7 @@ def _with_sideways_balance(parts: Parts, config: BoardConfig, components: Compon
 
 def _with_missed_deadlines(parts: Parts, config: BoardConfig) -> Parts:
     clock = Clock(config.clock, seed=config.seed, board=config.index, tick_s=config.tick_s)
-    forwards = config.relays and config.rule is None and config.protocol == "max-consensus"
+    protocol = find_protocol(config.protocol, has_rule=config.rule is not None)
+    forwards = config.relays and protocol.sends_plain_maximum
     deadline = MissedDeadline(clock, parts.view, config.election, forwards_votes=forwards)
     return parts._replace(output_filters=[*parts.output_filters, deadline])

@@ -16,6 +16,7 @@ from module_agent.firmware.superposition import Air
 from protocol.arithmetic.functions import ARITHMETICS, Arithmetic, ArithmeticName, ordered_sum
 from protocol.robot.bus import BusSettings
 from protocol.robot.cadence import Cadence, cadence_of
+from protocol.robot.election_protocols import find_protocol
 from protocol.robot.events import LinkParameters
 from protocol.robot.failsafe import SECOND, FailsafeSettings
 from protocol.robot.gains import constant_gains, load_stiffness_nm_rad
@@ -229,7 +230,7 @@ class BoardConfig:
     @property
     def python_election(self) -> bool:
         """Whether the election rule exists only as a Python class, not in the C firmware."""
-        return self.rule is not None or self.protocol == "event-triggered"
+        return not find_protocol(self.protocol, has_rule=self.rule is not None).has_c_version
 
     @property
     def top(self) -> bool:
@@ -369,7 +370,7 @@ def _election(scenario: Scenario) -> ElectionConfig | None:
     election = scenario.election
     if not election.enabled:
         return None
-    voters = len(scenario.built_in) if election.has_quorum else 0
+    voters = election.active_protocol.voters(len(scenario.built_in))
     keeps_last = election.incomplete == "keep-last"
     return ElectionConfig(election.period_ticks, election.rounds, keeps_last, voters=voters)
 

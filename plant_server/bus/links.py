@@ -93,7 +93,7 @@ def _largest_full_frame(scenario: Scenario) -> int:
     if election.enabled:
         vote = ticks // election.period_ticks, election.rounds, 0.0, len(scenario.boards) - 1
         payload = _payload_numbers(scenario)
-        silent = not payload and election.protocol == "event-triggered"
+        silent = not payload and election.active_protocol.may_stay_silent
     # Each event can replace a board. NO_TICK, sent after a fault, is as long as any tick.
     head = RUN_ID_MAX, 1 + len(scenario.events) + len(scenario.leader_events), ticks, NO_TICK
     body = NO_TICK, 1, *(0.0,) * (BODY_VALUES.stop - BODY_VALUES.start)
@@ -104,7 +104,10 @@ def _largest_full_frame(scenario: Scenario) -> int:
 
 
 def _payload_numbers(scenario: Scenario) -> int:
-    election = scenario.election
-    if election.rule is not None:
-        return PAYLOAD_MAX
-    return -(-len(scenario.built_in) // WORD_BITS) if election.protocol == "quorum" else 0
+    match scenario.election.active_protocol.payload:
+        case "none":
+            return 0
+        case "votes":
+            return -(-len(scenario.built_in) // WORD_BITS)
+        case "any":
+            return PAYLOAD_MAX

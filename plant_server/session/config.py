@@ -24,7 +24,6 @@ from protocol.robot.hardware import (
 )
 from protocol.robot.leader_events import LeaderEvent
 from protocol.robot.leg_rules import FIRST_LEG_RULES
-from protocol.robot.quorum import PHASES
 from protocol.robot.scenario import RunSettings, Scenario
 from protocol.robot.sensors import SensorName, SensorSpec
 from protocol.robot.structure import Adjacency, Structure
@@ -113,7 +112,7 @@ def plant_config(scenario: Scenario) -> PlantConfig:
     warm_up_ticks = max(board.lumped_delay_ticks for board in boards)
     election = scenario.election
     reach = election.air.reach if election.air else 1
-    hops = ElectionHops(election.rounds, reach, PHASES if election.has_quorum else 1)
+    hops = ElectionHops(election.rounds, reach, len(election.active_protocol.phases))
     initial_link_actions, events = link_actions(scenario)
     return PlantConfig(
         joints=tuple(scenario.joints),

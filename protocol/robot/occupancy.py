@@ -6,7 +6,6 @@ from msgspec.structs import replace
 
 from protocol.robot.events import Plug, Unplug, boards_of
 from protocol.robot.modules import Attach, Module, decode_module
-from protocol.robot.quorum import VOTERS_MAX
 from protocol.robot.scenario import BoardSettings, Controls, LinkFaults, Scenario
 
 
@@ -44,7 +43,7 @@ def fixed_robot(scenario: Scenario, modules: Mapping[int, Module] | None = None)
         joint: address for joint, address in scenario.rig.addresses.items() if joint in joints
     }
     election = scenario.election
-    if election.has_quorum and len(boards) > VOTERS_MAX:
+    if not election.active_protocol.supports_boards(len(boards)):
         election = replace(election, protocol="max-consensus")
     return replace(
         scenario,

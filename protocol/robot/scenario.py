@@ -21,6 +21,7 @@ from msgspec import structs
 from protocol.robot.added_keys import to_tables
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.decode_errors import json_problem
+from protocol.robot.election_protocols import ProtocolName
 from protocol.robot.failsafe import SECOND
 from protocol.robot.scenario_conflicts import conflicts
 from protocol.robot.settings import (
@@ -42,7 +43,6 @@ from protocol.robot.settings import (
     EngineName,
     LinkFaults,
     Params,
-    ProtocolName,
     RealtimeSettings,
     RigSettings,
     RunSettings,

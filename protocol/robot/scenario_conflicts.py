@@ -15,6 +15,7 @@ from protocol.robot.biped_conflicts import feature_conflicts, unsupported_comman
 from protocol.robot.bus import broadcast_conflicts, bus_conflicts
 from protocol.robot.compact_limits import AGE_NONE, EPOCH_MAX, ROUND_MAX
 from protocol.robot.compiled_conflicts import compiled_conflicts
+from protocol.robot.election_protocols import find_protocol
 from protocol.robot.events import (
     Command,
     EventError,
@@ -23,7 +24,6 @@ from protocol.robot.events import (
 )
 from protocol.robot.network import network_of
 from protocol.robot.network_conflicts import placement_conflicts
-from protocol.robot.quorum import quorum_conflicts, rounds_min
 from protocol.robot.settings import lockstep_overrides
 from protocol.robot.step_conflicts import TO_CONTROLLER, step_conflicts
 from protocol.robot.structure import GROUND, NEIGHBOURS_MAX, Adjacency, Structure
@@ -143,21 +143,39 @@ def _election_conflicts(scenario: UncheckedScenario) -> Iterator[str]:
             f"period of {election.period_ticks} ticks; use fewer rounds or increase"
             " election.period_s"
         )
-    if election.air is not None and election.protocol != "max-consensus":
+    if election.air is not None and not find_protocol(election.protocol).supports_wireless:
         yield (
             f"election.protocol: {election.protocol} needs individual messages, but the wireless"
             f" channel delivers only sums; set {_to_wired(scenario)}"
         )
-    if election.has_quorum:
-        voters = len(scenario.built_in)
-        yield from quorum_conflicts(
-            voters=voters,
-            hops=network_of(
-                Structure(scenario.structure.parents[:voters]), scenario.spare_links
-            ).hops,
-            rounds=election.rounds,
-            keeps_last=election.incomplete == "keep-last",
-            fitting_rounds=election.period_ticks // round_ticks - 1,
+    yield from _protocol_conflicts(scenario, election.period_ticks // round_ticks - 1)
+
+
+def _protocol_conflicts(scenario: UncheckedScenario, fitting_rounds: int) -> Iterator[str]:
+    """Yield each setting that the active protocol cannot work with."""
+    election, boards = scenario.election, len(scenario.built_in)
+    protocol = election.active_protocol
+    if protocol.has_one_winner_at_most and election.incomplete == "keep-last":
+        yield (
+            "election.incomplete: 'keep-last' would leave a former winner enabled beside the new"
+            f" one, which {protocol.description} must prevent; use 'each-side'"
+        )
+    if not protocol.supports_boards(boards):
+        yield (
+            f"election.protocol: '{protocol.name}' supports at most {protocol.boards_max} boards,"
+            f" but the body has {boards}; use 'max-consensus'"
+        )
+    if not protocol.derives_rounds:
+        return  # `decmesh.scenario.conflicts` checks its rounds.
+    network = network_of(Structure(scenario.structure.parents[:boards]), scenario.spare_links)
+    if election.rounds < (needed := protocol.rounds_needed(network.hops)):
+        phases = "first the " if len(protocol.phases) > 1 else "the "
+        phases += " and then the ".join(protocol.phases)
+        longer = ", and increase election.period_s" * (needed > fitting_rounds)
+        yield (
+            f"election.rounds: {election.rounds} is too few for {protocol.description}, in which"
+            f" {phases} cross the network; use at least {needed}, or remove the key for the"
+            f" default{longer}"
         )
 
 
@@ -199,6 +217,7 @@ def _rig_conflicts(scenario: UncheckedScenario, joints: list[str]) -> Iterator[s
 
 
 def _mcu_conflicts(scenario: UncheckedScenario) -> Iterator[str]:
+    protocol = find_protocol(scenario.election.protocol)
     for i, board in enumerate(scenario.boards):
         custom_elf = board.mcu is not None and board.mcu.elf_sha256 is not None
         if board.step is None and custom_elf != (board.joint in scenario.rig.firmware):
@@ -216,8 +235,8 @@ def _mcu_conflicts(scenario: UncheckedScenario) -> Iterator[str]:
             f"with a custom rule (election.rule); put it in mcu.elf, or {TO_CONTROLLER}": (
                 runs_firmware and scenario.election.rule is not None
             ),
-            f'with election.protocol = "event-triggered"; choose another one, or {TO_CONTROLLER}': (
-                runs_firmware and scenario.election.protocol == "event-triggered"
+            f'with election.protocol = "{protocol.name}"; choose another one, or {TO_CONTROLLER}': (
+                runs_firmware and not protocol.has_c_version
             ),
             f"with board.{i}.command; remove one of them": board.joint in scenario.rig.commands,
             "for a socket": board.socket,
@@ -281,7 +300,7 @@ def _to_wired(scenario: UncheckedScenario) -> str:
     """Return the overrides for a wired election, which may need more rounds."""
     election = scenario.election
     hops = Structure(scenario.structure.parents[: len(scenario.built_in)]).diameter
-    rounds = rounds_min(hops) if election.has_quorum else hops
+    rounds = election.active_protocol.rounds_needed(hops)
     return "election.medium=wired" + f" and election.rounds={rounds}" * (rounds > election.rounds)
 
 

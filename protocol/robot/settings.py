@@ -7,6 +7,12 @@ from msgspec import Meta, Struct, field
 
 from protocol.arithmetic.functions import ARITHMETICS, Arithmetic, ArithmeticName
 from protocol.robot.added_keys import ADDED
+from protocol.robot.election_protocols import (
+    MAX_CONSENSUS,
+    ElectionProtocol,
+    ProtocolName,
+    find_protocol,
+)
 from protocol.robot.events import (
     Command,
     check_changes,
@@ -46,7 +52,6 @@ Name = Annotated[str, Meta(pattern=r"^[a-z][a-z0-9_]{0,15}\Z")]
 Text = Annotated[str, Meta(max_length=TEXT_LENGTH_MAX)]
 REQUIREMENTS_MAX, REQUIREMENT_LENGTH_MAX = 64, 200
 Requirements = Annotated[tuple[Text, ...], Meta(max_length=REQUIREMENTS_MAX)]
-ProtocolName = Literal["max-consensus", "event-triggered", "quorum"]
 PARAMS_MAX, PARAM_LENGTH_MAX = 64, 64
 PARAM_NAME_PATTERN = r"^[A-Za-z_][A-Za-z0-9_]{0,63}\Z"
 _ParamList = Annotated[tuple[float, ...], Meta(max_length=PARAM_LENGTH_MAX)]
@@ -254,14 +259,24 @@ class ElectionSettings(
     """Parameters of the protocol or the rule."""
 
     @property
+    def selected_protocol(self) -> ElectionProtocol:
+        """The protocol or custom rule that the keys select, even if elections are disabled."""
+        return find_protocol(self.protocol, has_rule=self.rule is not None)
+
+    @property
+    def active_protocol(self) -> ElectionProtocol:
+        """The protocol that runs. Without elections it is the default, which demands nothing."""
+        return self.selected_protocol if self.enabled else MAX_CONSENSUS
+
+    @property
     def in_python_only(self) -> bool:
-        """Whether neither the C firmware nor the analyses implement the election's rule."""
-        return self.rule is not None or self.protocol == "event-triggered"
+        """Alias for programs of earlier releases; see `selected_protocol`."""
+        return not self.selected_protocol.has_c_version
 
     @property
     def has_quorum(self) -> bool:
-        """Whether quorum elections take place."""
-        return self.enabled and self.rule is None and self.protocol == "quorum"
+        """Alias for programs of earlier releases; see `active_protocol`."""
+        return self.active_protocol.needs_majority
 
 
 class RealtimeSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from protocol.robot.bus import BusSettings
+from protocol.robot.election_protocols import MAX_CONSENSUS
 from protocol.robot.settings import BoardSettings, ElectionSettings, RigSettings
 from protocol.robot.step import step_param_problems
 
@@ -55,7 +56,7 @@ def step_conflicts(
             f"election.rule: the custom rule {election.rule.reference} {problem}; remove it, or"
             f" {TO_CONTROLLER}"
         )
-    if election.protocol != "max-consensus":
+    if election.protocol != MAX_CONSENSUS.name:  # The default, so the key was not set.
         yield (
             f"election.protocol: {election.protocol} {problem}; set"
             f" election.protocol=max-consensus, or {TO_CONTROLLER}"

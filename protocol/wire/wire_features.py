@@ -52,12 +52,13 @@ def required_features(scenario: Scenario) -> int:
     A custom rule without parameters needs none, because released boards can run such a scenario.
     """
     election = scenario.election
-    new_rule = election.in_python_only and (election.rule is None or bool(election.params))
+    protocol = election.active_protocol
+    new_rule = not protocol.has_c_version and (election.rule is None or bool(election.params))
     used = {
         COMPACT_FRAME: scenario.run.link_frame == "compact",
         BUS: scenario.bus is not None,
-        QUORUM: election.has_quorum,
-        CUSTOM_RULE: election.enabled and new_rule,
+        QUORUM: protocol.needs_majority,
+        CUSTOM_RULE: new_rule,
         SPARE_LINKS: bool(scenario.spare_links),
         ROLL: scenario.measures_roll,
         NEIGHBOUR_TIMEOUT: scenario.neighbour_timeout_ticks > 0,

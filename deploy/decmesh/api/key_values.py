@@ -16,6 +16,7 @@ from decmesh.scenario.schema.tables import ScenarioTable
 from decmesh.scenario.settings import ALL_LINKS, LINK, KeyPathError, joints_of, put, value_at
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.two_legs.choice import choose_legs
+from protocol.robot.election_protocols import find_protocol
 from protocol.robot.events import LinkParameters
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.robot.structure import all_pairs
@@ -80,7 +81,8 @@ def _values(tables: Tree, marked: Tree, path: KeyPath, resolve: Resolve) -> list
                 raise _UnknownKeyError
             return [_value(split, ("board", index, *inner)) for index in boards]
         case ("election", "rounds") if (
-            has_automatic_rounds(tables) or _value(tables, ("election", "protocol")) == "quorum"
+            has_automatic_rounds(tables)
+            or find_protocol(_value(tables, ("election", "protocol"))).derives_rounds
         ):
             return [resolve(deepcopy(tables)).election.rounds]
         case ("run", "engine") if _value(tables, ("body", "legs")) != 1:

@@ -184,10 +184,8 @@ def keep_last(robot: ScriptedRobot) -> Script:
     def changed(link_frame: LinkFrame) -> LinkFrame:
         return link_frame._replace(epoch=NO_EPOCH) if link_frame.tick >= SILENT_TICK else link_frame
 
-    # A quorum election rejects this policy.
-    protocol = (
-        ["election.protocol=max-consensus"] if robot.full_scenario.election.has_quorum else []
-    )
+    rejects_policy = robot.full_scenario.election.active_protocol.has_one_winner_at_most
+    protocol = ["election.protocol=max-consensus"] * rejects_policy
     script = robot.run(robot.fast_elections, *protocol, 'election.incomplete="keep-last"', ticks=80)
     return _map_link_frames(script, changed)
 

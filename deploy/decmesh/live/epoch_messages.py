@@ -15,7 +15,6 @@ from decmesh.live.server import Request
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.late_boards import LATE_TICKS_MAX
 from decmesh.recording.trajectory import Trajectory
-from protocol.robot.quorum import vote_round
 from protocol.robot.scenario import Scenario
 
 ON_TIME, LATE, LOST, PENDING, NO_RECEIVER = "on time", "late", "lost", "pending", "no receiver"
@@ -106,7 +105,7 @@ def epoch_view(run: Trajectory, epochs: Epochs, epoch: int, delivery: Delivery) 
         rounds=election.rounds,
         agreed_after=int(epochs.agreed_after[row]) if epochs.agreed(rows)[0] else None,
         failed=bool(epochs.failed(election, rows)[0]),
-        vote_round=vote_round(election.rounds) if election.has_quorum else None,
+        vote_round=election.active_protocol.vote_round(election.rounds),
         members=epochs.members[row].tolist(),
         absent=absent_boards(run, epochs, rows)[0].tolist(),
         enabled=epochs.enabled[row].tolist(),
@@ -183,12 +182,12 @@ def _notes(scenario: Scenario, *, crashed: bool) -> Iterator[str]:
             "Realtime: a board repeats its vote in every period. A vote counts as lost if the"
             " receiver reported no frame from that neighbour while it was being sent."
         )
-    if election.has_quorum:
+    if (vote_round := election.active_protocol.vote_round(election.rounds)) is not None:
         yield (
-            f"Quorum: the boards vote in round {vote_round(election.rounds)}, and later messages"
-            " also carry the votes. A winner needs a majority."
+            f"Quorum: the boards vote in round {vote_round}, and later messages also carry the"
+            " votes. A winner needs a majority."
         )
-    elif election.in_python_only:
+    if election.active_protocol.may_stay_silent:
         yield "A board without arrows in a round was silent."
     if scenario.bus is not None and scenario.bus.every_ticks > 1:
         yield f"The bus carries frames only every {scenario.bus.every_ticks} ticks."

@@ -240,7 +240,8 @@ class ElectionTrafficBuilder:
     def _payload(self, frame: TorqueFrame) -> tuple[float, ...]:
         """Return a payload of the length that was sent; quorum boards do not report theirs."""
         election = self._scenario.election
-        if election.has_quorum and frame.round >= vote_round(election.rounds):
+        voting = election.active_protocol.vote_round(election.rounds)
+        if voting is not None and frame.round >= voting:
             return encode_votes(0, len(self._scenario.built_in))
         return frame.payload
 

@@ -78,8 +78,8 @@ class Epochs:
             "with several winners": winners > 1,
             "with no winner": winners == 0,
         }
-        if election.has_quorum:
-            del causes["without agreement"]  # A majority is enough.
+        if election.active_protocol.needs_majority:
+            del causes["without agreement"]
         return causes
 
     def failed(self, election: ElectionSettings, rows: slice = ALL) -> Flags:

@@ -336,12 +336,7 @@ class TrajectoryBuilder:
 
 def frame_sources(scenario: Scenario) -> dict[str, str]:
     """Return the arrays of a scenario that come from torque frames, and the field of each."""
-    election = scenario.election
-    if (
-        election.rule is None
-        and election.protocol == "max-consensus"
-        and not scenario.has_step_boards
-    ):
+    if scenario.election.selected_protocol.sends_plain_maximum and not scenario.has_step_boards:
         return FRAME_FIELDS
     return FRAME_FIELDS | {name: name for name in VOTE_FIELDS}
 
@@ -394,8 +389,7 @@ def block_columns(
 
     With a Python election rule it needs them unless `boards` is given, the run's own list.
     """
-    election = scenario.election
-    reports_votes = election.rule is not None or election.protocol == "event-triggered"
+    reports_votes = not scenario.election.selected_protocol.has_c_version
     if loop_obstacle(scenario) or (reports_votes and not boards):
         return None
     if scenario.has_step_boards:

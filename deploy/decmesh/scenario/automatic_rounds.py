@@ -16,9 +16,9 @@ from typing import Any
 from msgspec.structs import replace
 
 from protocol.robot.compact_limits import ROUND_MAX
+from protocol.robot.election_protocols import find_protocol
 from protocol.robot.link_conditions import late_ticks_max, standing_links
 from protocol.robot.network import Link, Network
-from protocol.robot.quorum import default_rounds
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import Adjacency
 
@@ -44,16 +44,16 @@ def _is_auto(tree: dict[str, Any]) -> bool:
 def with_automatic_rounds(tree: dict[str, Any]) -> dict[str, Any]:
     """Return the scenario's tables with a number in place of `rounds = "auto"`.
 
-    A quorum election gets its own default. The other protocols get one round less than there are
-    boards and sockets, which no diameter exceeds. Each of two legs elects alone, so this precedes
-    their split. Invalid tables are left to the validation.
+    A protocol that derives its rounds gets that default. The others get one round less than there
+    are boards and sockets, which no diameter exceeds. Each of two legs elects alone, so this
+    precedes their split. Invalid tables are left to the validation.
     """
     if not _is_auto(tree):
         return tree
     boards, sockets = tree.get("board"), tree.get("socket", [])
     election = {key: value for key, value in tree["election"].items() if key != "rounds"}
     if (
-        election.get("protocol") != "quorum"
+        not find_protocol(election.get("protocol")).derives_rounds
         and isinstance(boards, list)
         and isinstance(sockets, list)
     ):
@@ -63,8 +63,8 @@ def with_automatic_rounds(tree: dict[str, Any]) -> dict[str, Any]:
 
 def with_rounds_for_medium(scenario: Scenario) -> Scenario:
     """Raise the rounds of `with_automatic_rounds` to those that the bus, radio or ring needs."""
-    election = scenario.election
-    if election.has_quorum and not scenario.spare_links:
+    election, protocol = scenario.election, scenario.election.active_protocol
+    if protocol.derives_rounds and not scenario.spare_links:
         return scenario  # Its default includes the bus.
     needed = election.rounds if election.air is None else _wireless_rounds(scenario)
     needed *= 1 if scenario.bus is None else scenario.bus.every_ticks
@@ -74,7 +74,7 @@ def with_rounds_for_medium(scenario: Scenario) -> Scenario:
         fitting = min(fitting, ROUND_MAX)
     if scenario.spare_links:
         crossing = _crossing_after_fault(scenario.network, _hop_rounds(scenario, round_ticks))
-        needed = default_rounds(crossing, fitting) if election.has_quorum else crossing
+        needed = protocol.default_rounds(crossing, fitting)
     rounds = max(election.rounds, min(needed, fitting))
     return replace(scenario, election=replace(election, rounds=rounds))
 

@@ -48,6 +48,7 @@ from decmesh.scenario.user_code.step_firmware import source_conflicts
 from protocol.process.certificates import certificate_name_conflicts
 from protocol.robot.biped import ANKLES, CHAIN_JOINTS, LEGS, with_ankle_link
 from protocol.robot.body_changes import BodyCommand, LoadError, apply_body_command
+from protocol.robot.election_protocols import find_protocol
 from protocol.robot.events import Command
 from protocol.robot.hardware import Segment
 from protocol.robot.leg_rules import FIRST_LEG_RULES
@@ -187,8 +188,8 @@ def _structure_conflicts(
                 "the top board" if structure.is_line or two_legs else "the last board of a branch"
             )
             yield f"board.{i}.imu: {subject} must carry an IMU; set imu = true"
-    if election is None or election.protocol == "quorum":  # See `quorum_conflicts`.
-        return
+    if election is None or find_protocol(election.protocol).derives_rounds:
+        return  # `protocol.robot.scenario_conflicts` checks such rounds once they are resolved.
     if spare_links is None or (spare_links and "rounds" not in election.model_fields_set):
         return  # The default depends on the spare links.
     hops = -(-network_of(structure, spare_links).hops // election.reach)

@@ -70,7 +70,7 @@ def agreement(scenario: Scenario) -> Agreement | None:
     result = Agreement(needed, fix, never_complete)
     election, has_bus, scenario = scenario.election, scenario.bus is not None, fixed_robot(scenario)
     worst = max(phases, key=lambda phase: _severity(phase.links))
-    if election.in_python_only or len(scenario.boards) > BOARDS_MAX:
+    if not election.active_protocol.is_modelled or len(scenario.boards) > BOARDS_MAX:
         return result
     if not result.fails and not _severity(worst.links)[0]:
         share, basis = 0.0, "every vote arrives in time"
@@ -80,7 +80,7 @@ def agreement(scenario: Scenario) -> Agreement | None:
             basis += ", with delay and jitter in place of the bus"
         if worst.tick:
             basis += f", with the links as from {worst.tick * scenario.run.tick_s:g} s"
-    if election.has_quorum:
+    if election.active_protocol.has_one_winner_at_most:
         return result._replace(several_winners=0.0, no_winner=share, basis=basis)
     return result._replace(several_winners=share, basis=basis)
 

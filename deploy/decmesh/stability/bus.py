@@ -125,12 +125,12 @@ def bus_warnings(scenario: Scenario, forecast: BusForecast) -> Iterator[str]:
         )
     election = scenario.election
     omits = forecast.overloaded or scenario.bus.every_ticks > 1
-    if omits and election.enabled and election.protocol == "event-triggered":
+    if omits and election.rule is None and election.active_protocol.may_stay_silent:
         params = " --set 'election.params={}'" * bool(election.params)
         yield (
-            "election.protocol: 'event-triggered' does not repeat a message that the bus skips or"
-            f" drops; use --set election.protocol=max-consensus{params}, or a bus that carries"
-            " every frame"
+            f"election.protocol: '{election.protocol}' does not repeat a message that the bus"
+            f" skips or drops; use --set election.protocol=max-consensus{params}, or a bus that"
+            " carries every frame"
         )
     if _exceeds_slot(scenario, scenario.bus):
         yield (

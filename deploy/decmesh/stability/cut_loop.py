@@ -116,7 +116,8 @@ class CutLoop(ClosedLoop):
         if election.disabled_holds != "link-orientation" or not election.enabled:
             return [LoopMode(tuple(sorted(i for side in sides for i in side)))]
         winners = [[self._unless_orientation(i) for i in side] for side in sides]
-        if election.has_quorum or election.incomplete == "keep-last" or election.air:
+        needs_majority = election.active_protocol.needs_majority
+        if needs_majority or election.incomplete == "keep-last" or election.air:
             winners = [[(), *side] for side in winners]
         return sorted({LoopMode(sum(pair, ())) for pair in product(*winners)})
 

@@ -19,7 +19,7 @@ from decmesh.tabular.columns import Floats, Integers
 from module_agent.firmware.links.link_model import LinkModel
 from protocol.robot.events import PERFECT, LinkParameters
 from protocol.robot.link_conditions import late_ticks_max
-from protocol.robot.quorum import majority, rounds_min, vote_round
+from protocol.robot.quorum import majority
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import Adjacency, all_pairs
 
@@ -113,7 +113,7 @@ def _burst_share(link: LinkParameters) -> float:
 def rounds_needed(scenario: Scenario, links: Links, adjacency: Adjacency | None = None) -> int:
     """Return the rounds for all phases of a wired election, if no frame is lost."""
     crossing = crossing_rounds(scenario, links, adjacency)
-    return rounds_min(crossing) if scenario.election.has_quorum else crossing
+    return scenario.election.active_protocol.rounds_needed(crossing)
 
 
 def crossing_rounds(scenario: Scenario, links: Links, adjacency: Adjacency | None = None) -> int:
@@ -164,8 +164,7 @@ def deliveries(scenario: Scenario, links: Links) -> Deliveries:
     epochs = min(EPOCHS_MAX, max(affordable, 1)) if random else 1
     newest = {pair: _newest_rounds(scenario, pair, links, epochs, rounds) for pair in pairs}
     decides, shape = np.ones((epochs, n), dtype=bool), (rounds + 1, epochs, n, n)
-    if scenario.election.has_quorum:
-        voting = vote_round(rounds)
+    if (voting := scenario.election.active_protocol.vote_round(rounds)) is not None:
         collected = _flooded(newest, shape, voting, rounds)
         votes = VoteDeliveries(collected, _linked(scenario), len(scenario.built_in))
         return Deliveries(_flooded(newest, shape, 0, voting), decides, votes)

@@ -28,7 +28,6 @@ from protocol.robot.compact_limits import ROUND_MAX
 from protocol.robot.events import PERFECT, LinkChange, LinkRepair, with_changes
 from protocol.robot.link_conditions import late_ticks_max
 from protocol.robot.occupancy import fixed_robot, scheduled_modules
-from protocol.robot.quorum import rounds_min
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import all_pairs
 
@@ -165,7 +164,7 @@ def _rounds_with_modules(scenario: Scenario) -> int:
     for modules in scheduled_modules(scenario):
         robot = fixed_robot(without_bus(scenario), modules)
         crossing = crossing_rounds(robot, _slowest(list(_phases(robot))))
-        needed = max(needed, rounds_min(crossing) if scenario.election.has_quorum else crossing)
+        needed = max(needed, scenario.election.active_protocol.rounds_needed(crossing))
     return needed
 
 

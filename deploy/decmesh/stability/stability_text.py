@@ -152,7 +152,7 @@ def election_warnings(scenario: Scenario, result: Stability) -> list[str]:
     if agreement.rounds_needed > rounds:
         effect = (
             "the most urgent board can lose, or none wins"
-            if scenario.election.has_quorum
+            if scenario.election.active_protocol.has_one_winner_at_most
             else "several boards can win"
         )
         problems.append(

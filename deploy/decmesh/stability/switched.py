@@ -83,9 +83,8 @@ def not_modelled(scenario: Scenario) -> str | None:
     reason = unsupported(scenario)
     if reason is not None or not scenario.election.enabled:
         return reason
-    if scenario.election.in_python_only:
-        rule = "a custom rule" if scenario.election.rule else "the event-triggered protocol"
-        return f"the election uses {rule}"
+    if not (protocol := scenario.election.active_protocol).is_modelled:
+        return f"the election uses {protocol.description}"
     if len(scenario.boards) > BOARDS_MAX:
         return f"the body has {len(scenario.boards)} joints; the limit is {BOARDS_MAX}"
     return _stale_samples(scenario)

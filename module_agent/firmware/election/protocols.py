@@ -1,4 +1,7 @@
-"""The built-in election protocols, by the name that `election.protocol` selects."""
+"""The classes of the built-in election protocols, by the name that `election.protocol` selects.
+
+`protocol.robot.election_protocols` has their properties, which the plant needs as well.
+"""
 
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -399,7 +399,7 @@ def _elections(metrics: RunMetrics) -> Iterator[RunVerdict]:
 
 def _leases(metrics: RunMetrics) -> Iterator[RunVerdict]:
     run = metrics.trajectory
-    if not run.scenario.election.has_quorum:
+    if not run.scenario.election.active_protocol.has_one_winner_at_most:
         return
     ticks, first = 0, run.end_tick
     for part in run.blocks():

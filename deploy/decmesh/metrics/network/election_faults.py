@@ -61,7 +61,6 @@ from protocol.robot.clocks import Clock
 from protocol.robot.events import PERFECT, Admission, BoardFault, LinkCommand, LinkParameters
 from protocol.robot.link_traces import LinkTraces
 from protocol.robot.network import diameter, routes_from, without_links
-from protocol.robot.quorum import rounds_min
 from protocol.robot.scenario import Scenario, ScenarioEvent
 from protocol.robot.states import State
 from protocol.robot.structure import all_pairs
@@ -187,7 +186,7 @@ def _unanimous(run: Trajectory, epochs: Epochs, rows: Integers) -> Flags:
 def _needs_every_frame(scenario: Scenario) -> bool:
     """Return whether a missing frame matters even if all boards learn the maximum."""
     election = scenario.election
-    counts_frames = election.has_quorum or election.incomplete == "keep-last"
+    counts_frames = election.active_protocol.needs_majority or election.incomplete == "keep-last"
     return counts_frames or election.air is not None or scenario.realtime is not None
 
 
@@ -276,7 +275,7 @@ class _FailedElections:
             left = without_links(scenario.adjacency, (pairs[i] for i in lost))
             hops, election = diameter(left), scenario.election
             is_split = not members or len(routes_from(left, members[0])) < len(members)
-            return is_split or (rounds_min(hops) if election.has_quorum else hops) > election.rounds
+            return is_split or election.active_protocol.rounds_needed(hops) > election.rounds
 
         rows = zip(map(np.flatnonzero, dead), map(np.flatnonzero, self._members), strict=True)
         return np.array([lacks(tuple(lost), tuple(members)) for lost, members in rows], dtype=bool)

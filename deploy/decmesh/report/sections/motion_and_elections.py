@@ -138,7 +138,7 @@ def one_epoch(runs: Sequence[ReportedRun], pictures: Pictures, number: int | Non
         "Max-consensus in detail",
         [
             *diagrams,
-            *remarks(runs, [run for run in lockstep if _has_quorum(run)], QUORUM),
+            *remarks(runs, [run for run in lockstep if _needs_majority(run)], QUORUM),
             *remarks(runs, [run for run in lockstep if run.epochs is None], NO_ELECTIONS),
             *remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER),
             *remarks(
@@ -150,8 +150,8 @@ def one_epoch(runs: Sequence[ReportedRun], pictures: Pictures, number: int | Non
     )
 
 
-def _has_quorum(run: ReportedRun) -> bool:
-    return run.recording.trajectory.scenario.election.has_quorum
+def _needs_majority(run: ReportedRun) -> bool:
+    return run.recording.trajectory.scenario.election.active_protocol.needs_majority
 
 
 def shown_epoch(run: ReportedRun, number: int | None) -> Scene | None:

@@ -19,7 +19,6 @@ from protocol.robot.biped import KNEES, LEGS
 from protocol.robot.events import ReferenceChange
 from protocol.robot.leg_rules import FIRST_LEG_RULES, LegRulesOrigin
 from protocol.robot.link_conditions import late_ticks_max
-from protocol.robot.quorum import rounds_min
 from protocol.robot.scenario import Scenario
 
 SAVED_HEADER = "# Saved from a run of "
@@ -109,5 +108,5 @@ def _has_enough_rounds(scenario: Scenario, forecast: BusForecast) -> bool:
         for first, last in ((ankle, hip), (hip, ankle))
     )
     election = scenario.election
-    needed = rounds_min(crossing) if election.has_quorum else crossing
+    needed = election.active_protocol.rounds_needed(crossing)
     return not election.enabled or needed <= election.rounds

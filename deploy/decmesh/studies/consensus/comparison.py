@@ -6,9 +6,8 @@ from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.graphs import arc_table
 from decmesh.studies.consensus.run import check_tick_range
 from decmesh.studies.consensus.step_network import parent_and_children, senders_of
-from decmesh.studies.consensus.variants import MAX_CONSENSUS, QUORUM, Variant
+from decmesh.studies.consensus.variants import Variant
 from protocol.robot.compact_limits import CANDIDATE_MAX
-from protocol.robot.quorum import VOTERS_MAX, rounds_min
 from protocol.robot.structure import NEIGHBOURS_MAX
 
 BUS_BOARDS_MAX = CANDIDATE_MAX + 1
@@ -41,10 +40,11 @@ def with_variants(
 
 def needed_rounds(case: ConsensusCase) -> int:
     """Return the least R that gives one winner on lossless links."""
-    if case.variant.protocol.name != QUORUM:
-        return case.lossless_rounds
-    period = len(arc_table(case.topology).present)  # Both phases start with the schedule.
-    return rounds_min(-(-case.lossless_rounds // period) * period)
+    protocol = case.variant.protocol.properties
+    if len(protocol.phases) == 1:
+        return protocol.rounds_needed(case.lossless_rounds)
+    period = len(arc_table(case.topology).present)  # Each phase starts with the schedule.
+    return protocol.rounds_needed(-(-case.lossless_rounds // period) * period)
 
 
 def unlisted_neighbours_note(cases: Sequence[ConsensusCase]) -> str | None:
@@ -114,14 +114,14 @@ def _is_tree(case: ConsensusCase) -> bool:
 def _check_size(case: ConsensusCase) -> None:
     protocol, bus = case.variant.protocol, case.variant.bus
     limits = (
-        (protocol.name == QUORUM, f"--protocol {QUORUM}", VOTERS_MAX),
+        (True, f"--protocol {protocol.name}", protocol.properties.boards_max),
         (protocol.firmware is not None, f"--protocol {protocol.label}", STEP_BOARDS_MAX),
         (bus is not None, "--bus", BUS_BOARDS_MAX),
         (case.variant.compact, "--frame compact", BUS_BOARDS_MAX),
-        (protocol.name != MAX_CONSENSUS, f"--protocol {protocol.label}", RULE_BOARDS_MAX),
+        (not case.vectorised, f"--protocol {protocol.label}", RULE_BOARDS_MAX),
     )
     for applies, option, limit in limits:
-        if applies and case.boards > limit:
+        if applies and limit is not None and case.boards > limit:
             line = f"{option} supports at most {limit} boards, but {case.network} has {case.boards}"
             raise ValueError(f"{line}; use fewer boards")
     if bus is not None and (arcs := len(arc_table(case.topology).senders)) > BUS_ARCS_MAX:

@@ -15,7 +15,6 @@ from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.draws import link_roots, uniform
 from decmesh.studies.consensus.graphs import arc_table
 from decmesh.studies.consensus.round_cost import message_bytes, round_ticks
-from decmesh.studies.consensus.variants import QUORUM
 from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.controller import FaultError
 from module_agent.firmware.election.elector import urgency
@@ -97,7 +96,7 @@ class RuleNetwork:
 
     def _election(self, board: int, senders: Sequence[int]) -> Election:
         case, protocol = self._case, self._case.variant.protocol
-        voters = case.boards if protocol.name == QUORUM else 0
+        voters = protocol.properties.voters(case.boards)
         config = ElectionConfig(case.period_ticks, case.rounds, keeps_last=False, voters=voters)
         rule = protocol.factory(NodeConfig(board, case.boards, tuple(senders), config, case.seed))
         return Election(config, rule, board=board, neighbours=senders)

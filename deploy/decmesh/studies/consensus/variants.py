@@ -26,10 +26,11 @@ from module_agent.firmware.config import Source
 from module_agent.firmware.election.protocols import PROTOCOLS
 from protocol.process.durations import seconds
 from protocol.robot.bus import DEFAULTS, BusSettings, bus_conflicts
+from protocol.robot.election_protocols import ElectionProtocol, find_protocol
 from protocol.robot.events import DELAY_TICKS_MAX
 from protocol.robot.scenario import ScenarioError
 
-MAX_CONSENSUS, QUORUM = "max-consensus", "quorum"
+MAX_CONSENSUS = "max-consensus"
 NO_BUS, USER_FRAME = "none", "user"
 TICK_NS = 1_000_000
 TICK_NS_MIN, TICK_NS_MAX = 10_000, 1_000_000_000
@@ -49,6 +50,11 @@ class ProtocolChoice(NamedTuple):
     source: Source | None = None
     """Path and hash of a custom class."""
     firmware: StepFirmware | None = None
+
+    @property
+    def properties(self) -> ElectionProtocol:
+        """The protocol's record. Step firmware counts as a custom rule."""
+        return find_protocol(self.name)
 
     @property
     def factory(self) -> RuleFactory:
@@ -168,7 +174,7 @@ def _rule(item: str) -> ProtocolChoice:
 def _firmware(label: str) -> ProtocolChoice | None:
     """Return the step firmware that an item names; None if it is not a path."""
     parts, params = label.split("/"), {}
-    if not label or parts[0].strip() in (*PROTOCOLS, QUORUM) or ":" in parts[0]:
+    if not label or parts[0].strip() in PROTOCOLS or ":" in parts[0]:
         return None
     while len(parts) > 1 and "=" in parts[-1]:
         key, _, value = parts.pop().partition("=")

@@ -1,0 +1,159 @@
+"""The properties of each election protocol, and of a custom rule.
+
+Code outside a protocol's own class asks for the property that makes it differ, and never compares
+the name. No field has a default, so a new protocol must answer every question. The classes are in
+`module_agent.firmware.election`.
+"""
+
+from typing import Literal
+
+from msgspec import Struct
+
+from protocol.robot import quorum
+
+ProtocolName = Literal["max-consensus", "event-triggered", "quorum"]
+
+
+class ElectionProtocol(Struct, frozen=True, kw_only=True):
+    """The facts about a protocol that validation, plant, firmware and analyses depend on."""
+
+    name: str
+    """The value of `election.protocol`."""
+    description: str
+    """A noun phrase for messages."""
+    phases: tuple[str, ...]
+    """The information that crosses the whole network in an election, in order."""
+    rounds_min: int
+    """The rounds that even a single board needs."""
+    attempts: int
+    """Transmissions per hop and phase that the default number of rounds allows for."""
+    boards_max: int | None
+    """The most boards without modules; None if the protocol adds no limit."""
+    needs_majority: bool
+    """Whether boards vote as in `quorum`. A winner then needs a majority and not agreement, so a
+    missing frame can leave no winner even if all boards know the most urgent one.
+    """
+    has_one_winner_at_most: bool
+    """Whether no loss, delay or cut can enable two boards in the same tick."""
+    may_stay_silent: bool
+    """Whether a board may send nothing in a round, and so not repeat a lost message."""
+    payload: Literal["none", "votes", "any"]
+    """The numbers that a message carries besides its candidate."""
+    sends_plain_maximum: bool
+    """Whether every message is just the largest candidate so far. A late board can then forward it
+    without running the rule, and a recording needs no vote fields.
+    """
+    supports_wireless: bool
+    """Whether the sums that a wireless channel delivers are enough."""
+    has_c_version: bool
+    """Whether the C firmware implements it. Otherwise it runs in Python and reports its votes."""
+    is_modelled: bool
+    """Whether the analyses of stability and agreement can predict its winners."""
+
+    @property
+    def derives_rounds(self) -> bool:
+        """Whether an omitted `election.rounds` means `default_rounds`, not the key's default."""
+        return len(self.phases) > 1 or self.attempts > 1
+
+    def rounds_needed(self, hops: int) -> int:
+        """Return the rounds in which every phase crosses the network, if no frame is lost.
+
+        A hop that takes n rounds counts n times.
+        """
+        return max(len(self.phases) * hops, self.rounds_min)
+
+    def default_rounds(self, hops: int, fitting_rounds: int) -> int:
+        """Return the rounds needed, plus those for further attempts up to `fitting_rounds`."""
+        needed = self.rounds_needed(hops)
+        return max(needed, min(self.attempts * needed, fitting_rounds))
+
+    def supports_boards(self, boards: int) -> bool:
+        """Return whether this many boards can take part."""
+        return self.boards_max is None or boards <= self.boards_max
+
+    def voters(self, boards: int) -> int:
+        """Return the number of boards of which a winner needs a majority; 0 without a vote."""
+        return boards if self.needs_majority else 0
+
+    def vote_round(self, rounds: int) -> int | None:
+        """Return the round in which the boards vote; None without a vote."""
+        return quorum.vote_round(rounds) if self.needs_majority else None
+
+
+MAX_CONSENSUS = ElectionProtocol(
+    name="max-consensus",
+    description="max-consensus",
+    phases=("candidates",),
+    rounds_min=0,
+    attempts=1,
+    boards_max=None,
+    needs_majority=False,
+    has_one_winner_at_most=False,
+    may_stay_silent=False,
+    payload="none",
+    sends_plain_maximum=True,
+    supports_wireless=True,
+    has_c_version=True,
+    is_modelled=True,
+)
+EVENT_TRIGGERED = ElectionProtocol(
+    name="event-triggered",
+    description="the event-triggered protocol",
+    phases=("candidates",),
+    rounds_min=0,
+    attempts=1,
+    boards_max=None,
+    needs_majority=False,
+    has_one_winner_at_most=False,
+    may_stay_silent=True,
+    payload="none",
+    sends_plain_maximum=False,
+    supports_wireless=False,
+    has_c_version=False,
+    is_modelled=False,
+)
+QUORUM = ElectionProtocol(
+    name="quorum",
+    description="a quorum election",
+    phases=("candidates", "votes"),
+    rounds_min=2,
+    attempts=2,
+    boards_max=quorum.VOTERS_MAX,
+    needs_majority=True,
+    has_one_winner_at_most=True,
+    may_stay_silent=False,
+    payload="votes",
+    sends_plain_maximum=False,
+    supports_wireless=False,
+    has_c_version=True,
+    is_modelled=True,
+)
+CUSTOM_RULE = ElectionProtocol(
+    name="my_module:MyRule",
+    description="a custom rule",
+    phases=("candidates",),
+    rounds_min=0,
+    attempts=1,
+    boards_max=None,
+    needs_majority=False,
+    has_one_winner_at_most=False,
+    may_stay_silent=True,
+    payload="any",
+    sends_plain_maximum=False,
+    supports_wireless=False,
+    has_c_version=False,
+    is_modelled=False,
+)
+"""The assumptions about a user's rule, which gets the rounds of max-consensus."""
+
+BUILT_IN_PROTOCOLS = {each.name: each for each in (MAX_CONSENSUS, EVENT_TRIGGERED, QUORUM)}
+
+
+def find_protocol(name: object, *, has_rule: bool = False) -> ElectionProtocol:
+    """Return the record for a value of `election.protocol`, which need not be validated yet.
+
+    Any value but a built-in name counts as a custom rule. So does `election.rule`, if it is set.
+    """
+    if has_rule or not isinstance(name, str):
+        return CUSTOM_RULE
+    return BUILT_IN_PROTOCOLS.get(name, CUSTOM_RULE)
