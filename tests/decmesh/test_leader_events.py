@@ -117,7 +117,7 @@ def test_an_event_without_its_board_is_lost(events, keys, reason):
 
 def test_a_lost_unplug_confirms_no_failover():
     (result,) = RunAnalysis(run_of([UNPLUG | {"at_s": 0.0}])).requirement_results(["failover_ms<5"])
-    assert result.doubt is not None
+    assert result.caveat is not None
 
 
 def test_a_joint_named_leader_takes_precedence():

@@ -48,7 +48,7 @@ def own_checks(spec: Specification, result: JudgedRun, file: str) -> Iterator[Ch
     yield _with_commands(spec, run, file) if general else run
     for text, (status, message, value, limit) in result.requirements.items():
         reasons = [reason for reason in objections if reason.subject == text]
-        # The gate has accepted any doubt for which it counts no reason.
+        # The gate has accepted any caveat for which it counts no reason.
         shown = status if reasons or general else Status.PASS
         check = Check(spec.name, "requirement", text, shown, message, value=value, limit=limit)
         yield _with_commands(spec, check, file) if reasons else check

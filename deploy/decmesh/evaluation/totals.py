@@ -46,7 +46,7 @@ def longer_results(
                 " plus the fault-free energy after the scenario's end"
             )
         named = longer._replace(requirement=result.requirement, message=message)
-        named.doubt = result.doubt
+        named.caveat = result.caveat
         found.append(named)
     return found
 

@@ -194,7 +194,7 @@ def requirements_in(values: Summary) -> list[RequirementResult]:
     results = [RequirementResult(**entry) for entry in values["requirements"]]
     for result in results:
         if result.requirement in unconfirmed:
-            result.doubt = Category.UNCONFIRMED
+            result.caveat = Category.UNCONFIRMED
     return results
 
 

@@ -6,7 +6,7 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
-from decmesh.metrics.judging.doubts import run_doubts, with_doubts
+from decmesh.metrics.judging.caveats import run_caveats, with_caveats
 from decmesh.metrics.judging.requirements import judged, junit_cases
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import simulated
@@ -42,7 +42,7 @@ def test_only_a_complete_run_of_a_study_passes(row, failed, allowed):
 def test_no_requirement_passes_in_an_interrupted_run(ending, outcome):
     results = [judged(parse_requirement("lean_deg < 5"), value) for value in (1.0, 9.0)]
     run = RunMetrics(replace(simulated(load("paper", ["run.duration_s=0.01"])), ending=ending))
-    results = [with_doubts(result, run_doubts(run, [])) for result in results]
+    results = [with_caveats(result, run_caveats(run, [])) for result in results]
     assert [case.outcome for case in junit_cases("paper", results)] == [outcome, "failure"]
 
 

@@ -40,7 +40,7 @@ def run_reasons(
 def requirement_reasons(results: Iterable[RequirementResult]) -> Iterator[Reason]:
     """Yield a reason for each violated or unconfirmed requirement.
 
-    Other doubts need none, because the ending or the follow-up is a reason already.
+    Other caveats need none, because the ending or the follow-up is a reason already.
     """
     for result in results:
         if result.fails_gate:

@@ -33,14 +33,14 @@ class RequirementResult(Comparison):
     Programs unpack the eight fields of the tuple, so `status` is an attribute beside them.
     """
 
-    doubt: Category | None = None
+    caveat: Category | None = None
     """Why a value that meets the requirement is no evidence."""
 
     def __new__(cls, *values: Any, status: str | None = None, **fields: Any) -> Self:
         """Accept the fields, or the keys of an entry of `summary.json`."""
         result = super().__new__(cls, *values, **fields)
         if status == Status.INCONCLUSIVE:
-            result.doubt = Category.UNTESTED
+            result.caveat = Category.UNTESTED
         return result
 
     @property
@@ -48,18 +48,26 @@ class RequirementResult(Comparison):
         """`pass`, `fail`, or `inconclusive` if it is met but the run does not confirm it."""
         if not self.met:
             return Status.FAIL
-        return Status.PASS if self.doubt is None else Status.INCONCLUSIVE
+        return Status.PASS if self.caveat is None else Status.INCONCLUSIVE
 
     @property
     def fails_gate(self) -> bool:
         """Whether it is violated, or met by a value that does not test it."""
-        return not self.met or self.doubt is Category.UNCONFIRMED
+        return not self.met or self.caveat is Category.UNCONFIRMED
 
-    def doubted(self, doubt: Category, objection: str) -> Self:
+    def with_caveat(self, caveat: Category, objection: str) -> Self:
         """Return this result with an objection, which makes it inconclusive if it is met."""
         result = self._replace(message=f"{self.message}, but {objection}")
-        result.doubt = doubt
+        result.caveat = caveat
         return result
+
+    @property
+    def doubt(self) -> Category | None:
+        """The earlier name of `caveat`."""
+        return self.caveat
+
+    doubted = with_caveat
+    """The earlier name of `with_caveat`."""
 
     def as_json(self) -> dict[str, Any]:
         """Return the entry of `summary.json`."""

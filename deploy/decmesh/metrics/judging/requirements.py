@@ -7,7 +7,7 @@ nothing to recover from, so it is 0. All values of a diverged run are undefined.
 The follow-up gives the time to leader of the epochs that the run leaves without one, and the end
 of a fail-over. A fail-over without an end violates every requirement on it.
 
-A requirement that is met is still inconclusive if the run does not confirm it; see `doubts`.
+A requirement that is met is still inconclusive if the run does not confirm it; see `caveats`.
 """
 
 from collections import Counter
@@ -17,7 +17,7 @@ from math import inf, isinf
 import numpy as np
 
 from decmesh.metrics.injected.faults import FaultKind
-from decmesh.metrics.judging.doubts import run_doubts, with_doubts
+from decmesh.metrics.judging.caveats import run_caveats, with_caveats
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.metrics.judging.lasting_faults import electing_outages, has_lasting_fault
 from decmesh.metrics.judging.requirement_result import RequirementResult
@@ -132,7 +132,7 @@ def requirement_results(
 
     A requirement that `check_requirements` rejects has an undefined value.
     """
-    results, doubts = [], run_doubts(run, warnings, falls_later=falls_later, allow=allow)
+    results, caveats = [], run_caveats(run, warnings, falls_later=falls_later, allow=allow)
     for text in texts:
         try:
             requirement = checked_requirement(
@@ -146,7 +146,7 @@ def requirement_results(
             if run.mode == "twin" and result.measure in wall_measure_names(run.trajectory.scenario):
                 note = f", because {needs_processes(result.measure)}"
             result = result._replace(message=result.message + note)
-            results.append(with_doubts(result, doubts))
+            results.append(with_caveats(result, caveats))
     return results
 
 
@@ -216,7 +216,7 @@ def junit_cases(group: str, results: Iterable[RequirementResult]) -> list[JunitC
 def _case_status(result: RequirementResult) -> CaseStatus:
     if result.fails_gate:
         return "failure"
-    return "passed" if result.doubt is None else "skipped"
+    return "passed" if result.caveat is None else "skipped"
 
 
 def is_recovery(name: str) -> bool:

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from decmesh.metrics.measures import COVERED_BY, OUTCOME_MEASURES
 from decmesh.studies.fall_rate import FallRate, fall_rate
 from decmesh.studies.run_status import FAILED, status_in
-from decmesh.studies.study.outages import OUTAGE_DOUBTS, MissedOutages, missed_outages
+from decmesh.studies.study.outages import OUTAGE_CAVEATS, MissedOutages, missed_outages
 from decmesh.studies.study.requirements import LOWER_BOUNDS, RequirementTally, results_in, tallies
 from plant_server.session.record import COMPLETE, FELL
 
@@ -98,7 +98,7 @@ def group_of(
         requirements=tallies(runs),
         no_outage={
             name: missed
-            for name in OUTAGE_DOUBTS
+            for name in OUTAGE_CAVEATS
             if name in shown and (missed := missed_outages(valid, name))
         },
     )

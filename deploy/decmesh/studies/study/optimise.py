@@ -29,7 +29,7 @@ from decmesh.metrics.judging.requirements import violations
 from decmesh.studies.run_status import status_in
 from decmesh.studies.study.design import Point, ValueRange
 from decmesh.studies.study.groups import is_valid
-from decmesh.studies.study.outages import OUTAGE_DOUBTS, misses_outage
+from decmesh.studies.study.outages import OUTAGE_CAVEATS, misses_outage
 from decmesh.studies.study.requirements import excess, results_in
 from decmesh.studies.study.row_judgement import row_judgement
 from decmesh.studies.study.task import Row
@@ -157,7 +157,7 @@ def minimise(
 def rank(runs: Sequence[Row], measure: str, gate: Gate = gates.SOLUTION) -> Rank:
     """Rank a candidate by the runs of its seeds."""
     mean = mean_cost(runs, measure, gate)
-    if measure not in OUTAGE_DOUBTS:
+    if measure not in OUTAGE_CAVEATS:
         return Rank(Tier.ORDINARY, mean)
     if not (valid := list(filter(is_valid, runs))):
         return Rank(Tier.INVALID, mean)

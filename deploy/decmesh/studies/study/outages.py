@@ -3,7 +3,7 @@
 Such a time is too short, usually 0, so tables mark it and an optimisation ranks it last. There are
 two cases:
 
-- A requested outage was not applied. This is one of the run's doubts.
+- A requested outage was not applied. This is one of the run's caveats.
 - Boards were unplugged, but no leader was among them. This concerns only the fail-over. Its value
   does not show it, because 0 is also the time if a successor is enabled in the tick of the loss.
 
@@ -15,21 +15,21 @@ from statistics import fmean
 from typing import Any, NamedTuple
 
 from decmesh.metrics.injected.faults import FaultKind
-from decmesh.metrics.judging.doubts import DOUBTS, NO_OUTAGE
+from decmesh.metrics.judging.caveats import CAVEATS, NO_OUTAGE
 from decmesh.metrics.measures import FAILOVER
 from decmesh.metrics.posture.indices import split_side
 from decmesh.metrics.run_metrics import RunMetrics
-from decmesh.studies.study.requirements import EVIDENCE
+from decmesh.studies.study.requirements import CAVEAT_NAMES, EVIDENCE
 from protocol.robot.events import Unplug
 from protocol.robot.scenario import Scenario
 
-OUTAGE_DOUBTS = {
+OUTAGE_CAVEATS = {
     measure: name
-    for name, doubt in DOUBTS.items()
-    if doubt.objection == NO_OUTAGE
-    for measure in doubt.measures
+    for name, caveat in CAVEATS.items()
+    if caveat.objection == NO_OUTAGE
+    for measure in caveat.measures
 }
-"""The measures that need an outage, and the doubt that concerns each."""
+"""The measures that need an outage, and the caveat that concerns each."""
 LEADER_LOST = "leader_lost"
 """Key of `leader_evidence` in the evidence of a row. Release 0.6.0 did not store it."""
 
@@ -44,9 +44,10 @@ class MissedOutages(NamedTuple):
 
 def misses_outage(row: dict[str, Any], measure: str) -> bool:
     """Return whether a measure of a run lacks an outage that it should have covered."""
-    if measure not in OUTAGE_DOUBTS or EVIDENCE not in row:
+    if measure not in OUTAGE_CAVEATS or EVIDENCE not in row:
         return False
-    return OUTAGE_DOUBTS[measure] in row[EVIDENCE]["doubts"] or _leader_lost(row, measure) is False
+    was_not_applied = OUTAGE_CAVEATS[measure] in row[EVIDENCE][CAVEAT_NAMES]
+    return was_not_applied or _leader_lost(row, measure) is False
 
 
 def missed_outages(valid: Sequence[dict[str, Any]], measure: str) -> MissedOutages | None:
@@ -79,7 +80,7 @@ def leader_evidence(run: RunMetrics, row: dict[str, Any]) -> dict[str, dict[str,
 
 def lacks_outage_evidence(row: dict[str, Any], scenario: Scenario, measured: Iterable[str]) -> bool:
     """Return whether a row of an earlier release leaves `misses_outage` open for some measure."""
-    names = OUTAGE_DOUBTS.keys() & measured
+    names = OUTAGE_CAVEATS.keys() & measured
     if EVIDENCE not in row:
         return bool(names and (scenario.event_ticks or scenario.link_faults))
     is_open = LEADER_LOST not in row[EVIDENCE] and not names.isdisjoint(_unexplained_zeros(row))
@@ -92,12 +93,12 @@ def _leader_lost(row: dict[str, Any], measure: str) -> bool | None:
 
 
 def _unexplained_zeros(row: dict[str, Any]) -> list[str]:
-    """Name the fail-over times of a row that are 0 although no doubt concerns them."""
-    doubts = row[EVIDENCE]["doubts"] if EVIDENCE in row else ()
+    """Name the fail-over times of a row that are 0 although no caveat concerns them."""
+    caveats = row[EVIDENCE][CAVEAT_NAMES] if EVIDENCE in row else ()
     return [
         name
-        for name, doubt in OUTAGE_DOUBTS.items()
-        if split_side(name)[1] == FAILOVER and row.get(name) == 0 and doubt not in doubts
+        for name, caveat in OUTAGE_CAVEATS.items()
+        if split_side(name)[1] == FAILOVER and row.get(name) == 0 and caveat not in caveats
     ]
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from math import inf, isinf
 from typing import Any, NamedTuple
 
-from decmesh.metrics.judging.doubts import with_doubts
+from decmesh.metrics.judging.caveats import with_caveats
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import (
     RANKED,
@@ -29,6 +29,8 @@ RANKED_VALUES = "ranked"
 """Key of `ranked_values` in a journal entry."""
 EVIDENCE = "evidence"
 """Key of `evidence_of` in a row and a journal entry. Earlier releases stored none."""
+CAVEAT_NAMES = "doubts"
+"""Key of `run_caveats` in the evidence. It keeps the name under which journals store it."""
 LOWER_BOUNDS = "lower_bounds"
 """The column that lists, separated by spaces, the measures of a run that are only lower bounds."""
 PERCENTS = {"p50": 50, "p99": 99, "max": 100}
@@ -75,8 +77,8 @@ def row_results(texts: Iterable[str], row: dict[str, Any]) -> list[RequirementRe
         judged(requirement, _stored_value(row, requirement.measure) if valid else None)
         for requirement in map(parse_requirement, texts)
     )
-    doubts = row[EVIDENCE]["doubts"] if EVIDENCE in row else ()
-    return [with_doubts(result, doubts) for result in results]
+    caveats = row[EVIDENCE][CAVEAT_NAMES] if EVIDENCE in row else ()
+    return [with_caveats(result, caveats) for result in results]
 
 
 def results_in(row: dict[str, Any]) -> list[RequirementResult]:
@@ -117,10 +119,10 @@ def tally_lines(rows: Iterable[dict[str, Any]]) -> Iterator[str]:
     """Yield a closing line for each requirement."""
     for tally in tallies(rows):
         outcome = "violated" if tally.violated else "met"
-        doubt = f", but inconclusive in {tally.inconclusive:,}" if tally.inconclusive else ""
+        addition = f", but inconclusive in {tally.inconclusive:,}" if tally.inconclusive else ""
         yield (
             f"Requirement {tally.requirement} is {outcome} in {tally.violated or tally.runs:,} of"
-            f" {tally.runs:,} runs{doubt}; the worst value is {tally.worst_text}"
+            f" {tally.runs:,} runs{addition}; the worst value is {tally.worst_text}"
         )
 
 
@@ -133,7 +135,7 @@ def _tally(results: Sequence[RequirementResult]) -> RequirementTally:
         violated=sum(not result.met for result in results),
         worst=worst.value,
         worst_text=value_text(Requirement(worst.measure, worst.operator, worst.limit), worst.value),
-        inconclusive=sum(result.met and result.doubt is not None for result in results),
+        inconclusive=sum(result.met and result.caveat is not None for result in results),
     )
 
 

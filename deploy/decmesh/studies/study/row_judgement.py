@@ -9,13 +9,13 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.doubts import run_doubts
+from decmesh.metrics.judging.caveats import run_caveats
 from decmesh.metrics.judging.follow_up import awaits_leader
 from decmesh.metrics.judging.judgement import Judgement, Reason, Status, judge, worst
 from decmesh.metrics.judging.kinds import Category, VerdictKind
 from decmesh.metrics.judging.reasons import requirement_reasons
 from decmesh.studies.run_status import FAILED, status_in
-from decmesh.studies.study.requirements import EVIDENCE, results_in
+from decmesh.studies.study.requirements import CAVEAT_NAMES, EVIDENCE, results_in
 from plant_server.session.record import COMPLETE
 from protocol.robot.events import boards_of
 from protocol.robot.scenario import Scenario
@@ -32,7 +32,7 @@ def evidence_of(run: RunAnalysis) -> dict[str, Any]:
     falls_later = bool(follow_up and follow_up.fell)
     evidence: dict[str, Any] = {
         "reasons": [[reason.category.value, reason.kind] for reason in reasons],
-        "doubts": run_doubts(run, run.verdicts, falls_later=falls_later, allow=run.allow),
+        CAVEAT_NAMES: run_caveats(run, run.verdicts, falls_later=falls_later, allow=run.allow),
         "lacks_follow_up": follow_up is None and bool(run.late_reason or awaits_leader(run)),
     }
     if follow_up is not None:

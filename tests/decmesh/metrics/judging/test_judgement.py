@@ -4,7 +4,7 @@ import copy
 
 import pytest
 
-from decmesh.metrics.judging.doubts import with_doubts
+from decmesh.metrics.judging.caveats import with_caveats
 from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.metrics.judging.judgement import Reason, judge
 from decmesh.metrics.judging.kinds import CATEGORIES, RunVerdict, VerdictKind
@@ -41,7 +41,7 @@ def test_a_verbose_pass_lists_the_warnings_that_were_not_counted():
 
 
 @pytest.mark.parametrize(
-    ("text", "doubts", "status", "fails_gate"),
+    ("text", "caveats", "status", "fails_gate"),
     [
         ("fell == 0", ["no-outage"], "pass", False),
         ("recovery_ms < 1", ["no-outage"], "inconclusive", True),
@@ -53,13 +53,13 @@ def test_a_verbose_pass_lists_the_warnings_that_were_not_counted():
         ("lean_deg > 1", ["no-end"], "fail", True),
     ],
 )
-def test_a_doubt_concerns_only_its_measures(text, doubts, status, fails_gate):
-    result = with_doubts(judged(parse_requirement(text), 0.0), doubts)
+def test_a_caveat_concerns_only_its_measures(text, caveats, status, fails_gate):
+    result = with_caveats(judged(parse_requirement(text), 0.0), caveats)
     assert (result.status, result.fails_gate, result.met) == (status, fails_gate, status != "fail")
 
 
 def test_a_result_stays_a_tuple_of_eight_fields():
-    result = with_doubts(judged(parse_requirement("fell == 0"), 0.0), ["no-end"])
+    result = with_caveats(judged(parse_requirement("fell == 0"), 0.0), ["no-end"])
     assert len(result) == 8
     assert RequirementResult(*result) == result
     for restored in (RequirementResult(**result.as_json()), copy.deepcopy(result)):

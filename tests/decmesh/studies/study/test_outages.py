@@ -13,7 +13,7 @@ from decmesh.studies.study.design import parse_vary, search_ranges
 from decmesh.studies.study.figure import study_drawing
 from decmesh.studies.study.groups import grouped
 from decmesh.studies.study.optimise import minimise, rank
-from decmesh.studies.study.outages import LEADER_LOST, OUTAGE_DOUBTS, misses_outage
+from decmesh.studies.study.outages import LEADER_LOST, OUTAGE_CAVEATS, misses_outage
 from decmesh.studies.study.requirements import EVIDENCE
 from decmesh.studies.study.run import SCENARIO_RUNS
 from decmesh.studies.study.task import StudyTask, run_task
@@ -40,7 +40,7 @@ def task_of(*settings, measured=(FAILOVER,)):
 
 def row(value, *, missed=False, ending="complete", x=1, measure=FAILOVER):
     reasons = [["fatal", "fall"]] if ending == "fell" else []
-    evidence = {"reasons": reasons, "doubts": [OUTAGE_DOUBTS[measure]] if missed else []}
+    evidence = {"reasons": reasons, "doubts": [OUTAGE_CAVEATS[measure]] if missed else []}
     facts = {"ending": ending, "ended_s": 1.0, "chatter_nm": 0.0, "verdicts": ""}
     return {"x": x, measure: value, "fell": int(ending == "fell"), **facts, EVIDENCE: evidence}
 
@@ -99,7 +99,7 @@ def test_a_row_of_an_earlier_release_is_repeated_only_if_its_mark_is_unknown(
             SCENARIO_RUNS.decode(task, entry)
 
 
-@pytest.mark.parametrize("measure", OUTAGE_DOUBTS)
+@pytest.mark.parametrize("measure", OUTAGE_CAVEATS)
 def test_the_order_of_candidates(measure):
     def run(value, **facts):
         return row(value, measure=measure, **facts)

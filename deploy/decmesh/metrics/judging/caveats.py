@@ -1,6 +1,6 @@
-"""Why a run may not confirm a requirement that its value meets.
+"""Caveats: the reasons why a run may not confirm a requirement that its value meets.
 
-The doubts of a run do not depend on its requirements, so a study can store them and apply them to
+The caveats of a run do not depend on its requirements, so a study can store them and apply them to
 requirements that are added later.
 """
 
@@ -13,7 +13,7 @@ from decmesh.metrics.run_metrics import RunMetrics
 from plant_server.session.record import NATURAL_ENDINGS
 
 
-class Doubt(NamedTuple):
+class Caveat(NamedTuple):
     """An objection to the requirements on some measures, or on all."""
 
     category: Category
@@ -22,35 +22,35 @@ class Doubt(NamedTuple):
 
 
 NO_OUTAGE = "a requested outage never happened"
-DOUBTS = {
-    "substituted-board": Doubt(Category.UNCONFIRMED, "the scenario's own code did not run"),
-    "board-death": Doubt(Category.UNCONFIRMED, "a board died"),
-    "controller-fault": Doubt(Category.UNCONFIRMED, "a board's code failed"),
-    "ignored-fault": Doubt(Category.UNCONFIRMED, "a program did not inject its link faults"),
-    "no-outage": Doubt(Category.UNCONFIRMED, NO_OUTAGE, ("recovery_ms", "failover_ms")),
-    "no-left-outage": Doubt(
+CAVEATS = {
+    "substituted-board": Caveat(Category.UNCONFIRMED, "the scenario's own code did not run"),
+    "board-death": Caveat(Category.UNCONFIRMED, "a board died"),
+    "controller-fault": Caveat(Category.UNCONFIRMED, "a board's code failed"),
+    "ignored-fault": Caveat(Category.UNCONFIRMED, "a program did not inject its link faults"),
+    "no-outage": Caveat(Category.UNCONFIRMED, NO_OUTAGE, ("recovery_ms", "failover_ms")),
+    "no-left-outage": Caveat(
         Category.UNCONFIRMED, NO_OUTAGE, ("left_recovery_ms", "left_failover_ms")
     ),
-    "no-right-outage": Doubt(
+    "no-right-outage": Caveat(
         Category.UNCONFIRMED, NO_OUTAGE, ("right_recovery_ms", "right_failover_ms")
     ),
-    "no-end": Doubt(Category.UNFINISHED, "the run did not reach its end"),
-    "no-start": Doubt(Category.UNFINISHED, "the time range omits the start of the run"),
-    "later-fall": Doubt(
+    "no-end": Caveat(Category.UNFINISHED, "the run did not reach its end"),
+    "no-start": Caveat(Category.UNFINISHED, "the time range omits the start of the run"),
+    "later-fall": Caveat(
         Category.LATER_FAILURE, "the body falls after the end of the run", ("fell",)
     ),
 }
-"""The doubts by their stored names, the most serious first."""
+"""The caveats by their stored names, the most serious first."""
 
 
-def run_doubts(
+def run_caveats(
     run: RunMetrics,
     warnings: Iterable[RunVerdict],
     *,
     falls_later: bool = False,
     allow: Collection[str] = (),
 ) -> list[str]:
-    """Name the doubts about a run, given its warnings and whether it falls in its follow-up."""
+    """Name the caveats of a run, given its warnings and whether it falls in its follow-up."""
     kinds = {warning.kind for warning in warnings}
     applies = {
         "substituted-board": VerdictKind.SUBSTITUTED_BOARD in kinds.difference(allow),
@@ -67,11 +67,11 @@ def run_doubts(
     return [name for name, is_found in applies.items() if is_found]
 
 
-def with_doubts(result: RequirementResult, names: Collection[str]) -> RequirementResult:
-    """Add the most serious doubt that concerns a result, if there is one."""
-    for name, (category, objection, measures) in DOUBTS.items():
+def with_caveats(result: RequirementResult, names: Collection[str]) -> RequirementResult:
+    """Add the most serious caveat that concerns a result, if there is one."""
+    for name, (category, objection, measures) in CAVEATS.items():
         # The rest of an unfinished run could also have undone a violation.
         is_open = result.met or category is Category.UNFINISHED
         if name in names and is_open and (not measures or result.measure in measures):
-            return result.doubted(category, objection)
+            return result.with_caveat(category, objection)
     return result
