@@ -1,6 +1,6 @@
 """The table of study measures, generated from their definitions."""
 
-from decmesh.metrics.measures import MEASURES
+from decmesh.metrics.measures.table import MEASURES
 from deploy.codegen.markdown import table
 
 

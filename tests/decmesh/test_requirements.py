@@ -11,8 +11,10 @@ import decmesh as api
 from decmesh.live.finished_runs import outcome_view
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
-from decmesh.metrics.judging.requirements import RANKED, check_requirements, judged, required_value
-from decmesh.metrics.measures import MEASURES, WALL_MEASURES
+from decmesh.metrics.judging.requirements import check_requirements, judged, required_value
+from decmesh.metrics.measures.names import names_needing
+from decmesh.metrics.measures.record import Needs, Percentile
+from decmesh.metrics.measures.table import MEASURES
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.reading import read_recording
 from decmesh.recording.trajectory import simulated
@@ -125,7 +127,8 @@ def test_a_stored_run_gives_the_values_of_a_new_one_or_is_repeated(fault):
     run, row = RunAnalysis(simulated(scenario), follow_up=FollowUpPolicy.GATE), run_task(gated)
     entry = json.loads(json.dumps(SCENARIO_RUNS.encode(row), allow_nan=False))
     earlier = {key: value for key, value in entry.items() if key != RANKED_VALUES}
-    for name in RANKED.keys() - WALL_MEASURES:
+    simulated_names = names_needing(Needs.NOTHING)
+    for name in (name for name in simulated_names if isinstance(MEASURES[name].kind, Percentile)):
         texts, expected = [f"{name} < 5"], required_value(run, name)
         task = StudyTask(0, with_requirements(scenario, texts), further=False)
         assert row_results(texts, SCENARIO_RUNS.decode(task, entry))[0].value == expected

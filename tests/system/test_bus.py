@@ -9,7 +9,8 @@ import pytest
 
 from decmesh.launch.twin import Twin
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.measures import BUS_MEASURES, measure_names
+from decmesh.metrics.measures.names import measure_names, names_needing
+from decmesh.metrics.measures.record import Needs
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.trajectory import simulated
 from decmesh.report.compose import compose
@@ -138,7 +139,7 @@ def test_full_frames_overload_can_fd_and_starve_the_lowest_priority():
 def test_studies_measure_the_bus():
     scenario = load("can-fd", [BRIEF, "bus.background_load=0.2"])
     analysis = RunAnalysis(simulated(scenario))
-    assert set(BUS_MEASURES) <= set(measure_names(scenario))
+    assert set(names_needing(Needs.BUS)) <= set(measure_names(scenario))
     assert analysis.measure("bus_load") == pytest.approx(
         summary("can-fd", BRIEF)["bus"]["load"] + 0.2, abs=0.01
     )

@@ -8,7 +8,7 @@ from decmesh.metrics.judging.requirements import (
     needs_processes,
     required_value,
 )
-from decmesh.metrics.measures import measure_names, wall_measure_names
+from decmesh.metrics.measures.names import measure_names, wall_measure_names
 
 
 class Measures(Mapping[str, float | None]):

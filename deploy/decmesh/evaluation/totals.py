@@ -10,18 +10,17 @@ from collections.abc import Iterable, Mapping
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import judged
-from decmesh.metrics.posture.indices import split_side
+from decmesh.metrics.measures.names import measure_of
+from decmesh.metrics.measures.record import Kind
 from decmesh.scenario.requirements import Requirement, parse_requirement
 
-ENERGIES = frozenset({"energy_j", "energy_absolute_j", "energy_net_j"})
-TOTALS = ENERGIES | {"ended_s", "epochs", "latency_elections", "decision_elections"}
 Energies = Mapping[str, float]
 """Values by the name of their measure."""
 
 
 def required_energies(run: RunAnalysis) -> Energies:
     """Return the energies that the requirements of a run limit."""
-    results = (result for result in run.requirements if result.measure in ENERGIES)
+    results = (result for result in run.requirements if _is_energy(result.measure))
     return {result.measure: result.value for result in results if result.value is not None}
 
 
@@ -55,6 +54,10 @@ def _adjusted(text: str, added: Energies) -> Requirement | None:
     requirement = parse_requirement(text)
     if (added_j := added.get(requirement.measure)) is not None:
         return requirement._replace(limit=float(f"{requirement.limit + added_j:.6g}"))
-    if requirement.measure not in ENERGIES and requirement.operator in (">", ">="):
+    if not _is_energy(requirement.measure) and requirement.operator in (">", ">="):
         return requirement
-    return None if split_side(requirement.measure)[1] in TOTALS else requirement
+    return None if measure_of(requirement.measure).is_total else requirement
+
+
+def _is_energy(name: str) -> bool:
+    return measure_of(name).kind is Kind.ENERGY

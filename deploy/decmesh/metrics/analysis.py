@@ -40,7 +40,7 @@ from decmesh.metrics.judging.reasons import run_reasons
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import leader_wait_s, requirement_results
 from decmesh.metrics.judging.verdicts import lost_events, verdicts
-from decmesh.metrics.measures import measure
+from decmesh.metrics.measures.values import measure
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.metrics.summary import Summary, summary
 from decmesh.recording.arrays import Recording

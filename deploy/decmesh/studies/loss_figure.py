@@ -14,7 +14,7 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.ticker import PercentFormatter
 
-from decmesh.metrics.measures import STANDING_FROM_S
+from decmesh.metrics.measures.table import STANDING_FROM_S
 from decmesh.plots.drawing import INK, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend

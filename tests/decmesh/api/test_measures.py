@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 import decmesh
-from decmesh.metrics.measures import measure_names
+from decmesh.metrics.measures.names import measure_names
 from decmesh.scenario.requirements import REQUIREMENTS_MAX
 
 pytestmark = pytest.mark.slow

@@ -7,7 +7,9 @@ import pytest
 
 from decmesh.launch.native.choice import LOOP_AVAILABLE, LOOP_VARIABLE
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.measures import FURTHER_MEASURES, MEASURES
+from decmesh.metrics.measures.names import names_needing
+from decmesh.metrics.measures.record import Needs
+from decmesh.metrics.measures.table import MEASURES
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from module_agent.backend import BACKEND_VARIABLE
@@ -32,7 +34,8 @@ def common_ending(scenario: Scenario) -> str:
         python = simulated(scenario)
     assert len({(run.ending, run.ticks, run.state_sha256) for run in (native, python)}) == 1
     analysis = RunAnalysis(native)
-    measures = [analysis.measure(name) for name in MEASURES if name not in FURTHER_MEASURES]
+    further = names_needing(Needs.SECOND_RUN)
+    measures = [analysis.measure(name) for name in MEASURES if name not in further]
     json.dumps([analysis.summary, measures], allow_nan=False)
     return native.ending
 

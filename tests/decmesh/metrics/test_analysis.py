@@ -8,7 +8,9 @@ import pytest
 
 from decmesh.metrics import run_metrics
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.measures import FURTHER_MEASURES, MEASURES, WALL_MEASURES, measure_names
+from decmesh.metrics.measures.names import measure_names, names_needing
+from decmesh.metrics.measures.record import Needs
+from decmesh.metrics.measures.table import MEASURES
 from decmesh.report.compose import compose
 from decmesh.report.runs import analyse_recording
 from decmesh.scenario.load import load
@@ -77,7 +79,8 @@ def test_verdicts_do_not_compute_the_summary():
 
 def test_recording_and_trajectory_have_the_same_measures():
     run = recordings.run("lossy", SHORT)
-    names = {*measure_names(run.scenario), *MEASURES} - {*FURTHER_MEASURES, *WALL_MEASURES}
+    skipped = {*names_needing(Needs.SECOND_RUN), *names_needing(Needs.PROCESSES)}
+    names = {*measure_names(run.scenario), *MEASURES} - skipped
     direct, recorded = RunAnalysis(run), RunAnalysis(recordings.recording(run))
     assert [direct.measure(name) for name in names] == [recorded.measure(name) for name in names]
 

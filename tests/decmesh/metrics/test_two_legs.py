@@ -20,7 +20,7 @@ from decmesh.metrics.judging.requirements import (
     check_requirements,
     requirement_results,
 )
-from decmesh.metrics.measures import measure_names
+from decmesh.metrics.measures.names import measure_names
 from decmesh.recording.legs import sole_column
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.scenario.load import load

@@ -9,6 +9,9 @@ from typing import NamedTuple
 
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirement_result import RequirementResult
+from decmesh.metrics.measures.names import with_side
+from decmesh.metrics.measures.record import Kind
+from decmesh.metrics.measures.table import MEASURES
 from decmesh.metrics.run_metrics import RunMetrics
 from plant_server.session.record import NATURAL_ENDINGS
 
@@ -22,22 +25,27 @@ class Caveat(NamedTuple):
 
 
 NO_OUTAGE = "a requested outage never happened"
+
+
+def _no_outage(side: str | None) -> Caveat:
+    names = (with_side(side, name) for name, entry in MEASURES.items() if entry.needs_outage)
+    return Caveat(Category.UNCONFIRMED, NO_OUTAGE, tuple(names))
+
+
 CAVEATS = {
     "substituted-board": Caveat(Category.UNCONFIRMED, "the scenario's own code did not run"),
     "board-death": Caveat(Category.UNCONFIRMED, "a board died"),
     "controller-fault": Caveat(Category.UNCONFIRMED, "a board's code failed"),
     "ignored-fault": Caveat(Category.UNCONFIRMED, "a program did not inject its link faults"),
-    "no-outage": Caveat(Category.UNCONFIRMED, NO_OUTAGE, ("recovery_ms", "failover_ms")),
-    "no-left-outage": Caveat(
-        Category.UNCONFIRMED, NO_OUTAGE, ("left_recovery_ms", "left_failover_ms")
-    ),
-    "no-right-outage": Caveat(
-        Category.UNCONFIRMED, NO_OUTAGE, ("right_recovery_ms", "right_failover_ms")
-    ),
+    "no-outage": _no_outage(None),
+    "no-left-outage": _no_outage("left"),
+    "no-right-outage": _no_outage("right"),
     "no-end": Caveat(Category.UNFINISHED, "the run did not reach its end"),
     "no-start": Caveat(Category.UNFINISHED, "the time range omits the start of the run"),
     "later-fall": Caveat(
-        Category.LATER_FAILURE, "the body falls after the end of the run", ("fell",)
+        Category.LATER_FAILURE,
+        "the body falls after the end of the run",
+        tuple(name for name, entry in MEASURES.items() if entry.kind is Kind.FALL),
     ),
 }
 """The caveats by their stored names, the most serious first."""

@@ -5,21 +5,19 @@ The run's own value is then no evidence, so a test also requires the value of th
 
 from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.requirement_result import RequirementResult
-from decmesh.metrics.judging.requirements import RANKED, judged, required_value
-from decmesh.metrics.measures import measure
-from decmesh.metrics.posture.indices import split_side
+from decmesh.metrics.judging.requirements import judged, required_value
+from decmesh.metrics.measures.names import measure_of
+from decmesh.metrics.measures.values import measure
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.epochs import epoch_numbers
 from decmesh.scenario.requirements import parse_requirement
-
-ELECTION_MEASURES = {*RANKED, "agreed", "several_enabled", "none_enabled"}
 
 
 def election_values(own: RunMetrics, longer: RunMetrics) -> dict[str, float | None]:
     """Return the longer run's required measures of elections; none without such a late fault."""
     scenario = own.trajectory.scenario
     required = (parse_requirement(text).measure for text in scenario.requirements)
-    names = [name for name in required if split_side(name)[1] in ELECTION_MEASURES]
+    names = [name for name in required if measure_of(name).rates_elections]
     last_start_tick = (epoch_numbers(own.trajectory).stop - 1) * scenario.election.period_ticks
     if all(fault.requested.first_tick <= last_start_tick for fault in own.ledger.faults):
         return {}
@@ -28,8 +26,7 @@ def election_values(own: RunMetrics, longer: RunMetrics) -> dict[str, float | No
 
 def _value(longer: RunMetrics, name: str) -> float | None:
     """Count a time to leader only up to the end, because loss can fail the last election."""
-    is_time_to_leader = split_side(name)[1].startswith("leader_")
-    return measure(longer, name) if is_time_to_leader else required_value(longer, name)
+    return measure(longer, name) if measure_of(name).awaits_leader else required_value(longer, name)
 
 
 def with_late_elections(result: RequirementResult, follow_up: FollowUp) -> RequirementResult:

@@ -13,6 +13,7 @@ A requirement that is met is still inconclusive if the run does not confirm it; 
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from math import inf, isinf
+from typing import assert_never
 
 import numpy as np
 
@@ -21,22 +22,10 @@ from decmesh.metrics.judging.caveats import run_caveats, with_caveats
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.metrics.judging.lasting_faults import electing_outages, has_lasting_fault
 from decmesh.metrics.judging.requirement_result import RequirementResult
-from decmesh.metrics.measures import (
-    BUS_MEASURES,
-    FAILOVER,
-    FURTHER_MEASURES,
-    MCU_MEASURES,
-    RANKS,
-    REALTIME_MEASURES,
-    STANCE_MEASURES,
-    electing_plugs,
-    legs_of,
-    lower_bounds,
-    measure,
-    measure_names,
-    wall_measure_names,
-    worse_value,
-)
+from decmesh.metrics.measures.names import measure_names, measure_of, wall_measure_names
+from decmesh.metrics.measures.record import ElectionData, Kind, Needs, Percentile, Series
+from decmesh.metrics.measures.table import electing_plugs
+from decmesh.metrics.measures.values import legs_of, lower_bounds, measure, worse_value
 from decmesh.metrics.network.consensus_summary import counted_percentiles
 from decmesh.metrics.network.election_latency import ticks_to_ms
 from decmesh.metrics.network.failover import failover_summary
@@ -47,22 +36,6 @@ from decmesh.scenario.settings import hint
 from decmesh.tabular.junit import CaseStatus, JunitCase
 from plant_server.session.record import DIVERGED
 from protocol.robot.scenario import Scenario, ScenarioError
-
-INFINITE_BECAUSE = {
-    **dict.fromkeys(("rounds", "latency", "wall_latency"), "elections without agreement"),
-    "decision": "elections without a decision",
-    "leader": "epochs that no correct decision followed",
-}
-RANKED = {
-    f"{family}_{rank}{'' if family == 'rounds' else '_ms'}": (family, rank)
-    for family in INFINITE_BECAUSE
-    for rank in RANKS
-}
-"""The family and rank of each measure in which a requirement ranks failures as infinite."""
-AWAIT_LEADER = frozenset({FAILOVER, *(f"leader_{rank}_ms" for rank in RANKS)})
-"""The measures that only a leader after the end of the run may complete."""
-RECOVERY = "recovery_ms"
-"""The only measure that exists only after a fault."""
 
 
 def check_requirements(scenario: Scenario, *, recorded: bool = False) -> None:
@@ -100,24 +73,36 @@ def checked_requirement(text: str, scenario: Scenario, *, recorded: bool = False
     requirement = parse_requirement(text)
     name, available = requirement.measure, measure_names(scenario) + wall_measure_names(scenario)
     if name not in available:
-        if name in REALTIME_MEASURES:
-            raise ValueError(f"{text!r}: {name} needs realtime mode; add --realtime or --rate")
-        if not scenario.has_two_legs and (
-            name in STANCE_MEASURES or split_side(name)[1] in available
-        ):
-            raise ValueError(f"{text!r}: {name} needs two legs; set body.legs=2, or remove it")
-        if name in MCU_MEASURES | BUS_MEASURES:
-            table = "[bus]" if name in BUS_MEASURES else "[board.mcu]"
-            raise ValueError(f"{text!r}: {name} needs {table}; add it, or remove the requirement")
-        raise ValueError(f"{text!r}: unknown measure {name!r}; {hint(name, available)}")
-    if name in FURTHER_MEASURES and scenario.realtime is not None:
+        raise ValueError(f"{text!r}: {_unavailable(name, scenario, available)}")
+    needs_second_run = measure_of(name).needs is Needs.SECOND_RUN
+    if needs_second_run and scenario.realtime is not None:
         raise ValueError(f"{text!r}: {name} needs a second, deterministic run; use lockstep mode")
-    if name in FURTHER_MEASURES and recorded and _has_custom_code(scenario):
+    if needs_second_run and recorded and _has_custom_code(scenario):
         raise ValueError(
             f"{text!r}: {name} needs a second run, and the analysis of a recording executes no"
             " custom code; use decmesh study"
         )
     return requirement
+
+
+def _unavailable(name: str, scenario: Scenario, available: list[str]) -> str:
+    """Return the reason why a scenario lacks a measure, and the fix."""
+    needs_two_legs = f"{name} needs two legs; set body.legs=2, or remove it"
+    match needs := measure_of(name).needs:
+        case Needs.REALTIME:
+            return f"{name} needs realtime mode; add --realtime or --rate"
+        case Needs.MCU:
+            return f"{name} needs [board.mcu]; add it, or remove the requirement"
+        case Needs.BUS:
+            return f"{name} needs [bus]; add it, or remove the requirement"
+        case Needs.TWO_LEGS:
+            return needs_two_legs
+        case Needs.NOTHING | Needs.SECOND_RUN | Needs.PROCESSES:
+            if not scenario.has_two_legs and split_side(name)[1] in available:
+                return needs_two_legs
+            return f"unknown measure {name!r}; {hint(name, available)}"
+        case _:
+            assert_never(needs)
 
 
 def requirement_results(
@@ -154,34 +139,53 @@ def required_value(run: RunMetrics, name: str) -> float | None:
     """Return a measure as requirements see it; it is infinite if failures reach its rank."""
     if run.trajectory.ending == DIVERGED:
         return None
-    if name in FURTHER_MEASURES:
-        return _second_run_value(run, name)
-    if name == RECOVERY:
-        return _recovery_ms(run)
     legs, planar = legs_of(run, name)
     if legs:
         return worse_value(planar, [required_value(leg, planar) for leg in legs])
-    if name not in RANKED:
-        return _failover_ms(run) if name == FAILOVER else measure(run, name)
-    family, rank = RANKED[name]
-    percentiles = counted_percentiles(_ranked_samples(run, family))
-    return percentiles[rank] if percentiles else None
+    entry = measure_of(name)
+    if entry.needs is Needs.SECOND_RUN:
+        return _second_run_value(run, name)
+    if entry.needs is Needs.PROCESSES and run.mode == "twin":
+        return None
+    return _value_by_kind(run, name)
+
+
+def _value_by_kind(run: RunMetrics, name: str) -> float | None:
+    match kind := measure_of(name).kind:
+        case Percentile(series, rank):
+            percentiles = counted_percentiles(_ranked_samples(run, series))
+            return percentiles[rank] if percentiles else None
+        case Kind.FAILOVER:
+            return _failover_ms(run)
+        case Kind.RECOVERY:
+            return _recovery_ms(run, name)
+        case (
+            Kind.PLAIN
+            | Kind.ENERGY
+            | Kind.COUNT
+            | Kind.END_TIME
+            | Kind.FALL
+            | Kind.ELECTION_FRACTION
+        ):
+            return measure(run, name)
+        case _:
+            assert_never(kind)
 
 
 def judged(requirement: Requirement, value: float | None) -> RequirementResult:
     """Compare a value with a requirement."""
-    name, infinite = split_side(requirement.measure)[1], value is not None and isinf(value)
-    met = requirement.is_met_by(value) and not (infinite and name == FAILOVER)
+    kind, infinite = measure_of(requirement.measure).kind, value is not None and isinf(value)
+    met = requirement.is_met_by(value) and not (infinite and kind is Kind.FAILOVER)
     message = (
         f"{requirement} is {'met' if met else 'violated'}: the value is"
         f" {value_text(requirement, value)}"
     )
-    if value is None and is_recovery(requirement.measure):
+    if value is None and kind is Kind.RECOVERY:
         message += " (no correct election confirmed a recovery before the end)"
-    if infinite and name == FAILOVER:
+    if infinite and kind is Kind.FAILOVER:
         message += ", because no leader followed the loss of the enabled board"
-    elif infinite:
-        message += f", because of {INFINITE_BECAUSE[RANKED[name][0]]}"
+    elif infinite and isinstance(kind, Percentile):
+        message += f", because of {kind.series.failures}"
     return RequirementResult(str(requirement), *requirement, value, infinite, met, message)
 
 
@@ -221,7 +225,7 @@ def _case_status(result: RequirementResult) -> CaseStatus:
 
 def is_recovery(name: str) -> bool:
     """Return whether a measure is the recovery time of the robot or of one leg."""
-    return split_side(name)[1] == RECOVERY
+    return measure_of(name).kind is Kind.RECOVERY
 
 
 def awaits_repair(run: RunMetrics, name: str) -> bool:
@@ -237,7 +241,7 @@ def leader_wait_s(run: RunMetrics) -> float:
     limits_ms = [0.0]
     for requirement in map(parse_requirement, run.trajectory.scenario.requirements):
         name = requirement.measure
-        if split_side(name)[1] in AWAIT_LEADER:
+        if measure_of(name).awaits_leader:
             legs, planar = legs_of(run, name)
             is_open = any(planar in (lower_bounds(leg) or ()) for leg in legs or [run])
             if is_open and (measure(run, name) or 0.0) <= requirement.limit:
@@ -262,11 +266,11 @@ def _failover_ms(run: RunMetrics) -> float | None:
     return failover_summary(run.trajectory, run.failovers, end_tick).failover_ms
 
 
-def _recovery_ms(run: RunMetrics) -> float | None:
+def _recovery_ms(run: RunMetrics, name: str) -> float | None:
     """Return the longest recovery. The repair of one fault does not cover another."""
-    if awaits_repair(run, RECOVERY):
+    if awaits_repair(run, name):
         return None
-    return 0.0 if _has_no_repair(run) else measure(run, RECOVERY)
+    return 0.0 if _has_no_repair(run) else measure(run, name)
 
 
 def _lacks_repair(run: RunMetrics) -> bool:
@@ -282,22 +286,13 @@ def _has_no_repair(run: RunMetrics) -> bool:
     return has_elections and not run.heals and not electing_plugs(run)
 
 
-def _ranked_samples(run: RunMetrics, family: str) -> Counter[float]:
+def _ranked_samples(run: RunMetrics, series: Series) -> Counter[float]:
     """Count the values of all epochs, except wall-clock times that were not measured."""
     if run.epochs is None or run.latency is None or run.time_to_leader is None:
         return Counter()
-    if family == "wall_latency" and run.mode == "twin":
-        return Counter()
-    latency, disagreed = run.latency, np.isnan(run.latency.agreement_ms)
-    values, failed = {
-        "rounds": (run.epochs.rounds_to_agreement.astype(float), ~run.epochs.agreed()),
-        "latency": (latency.agreement_ms, disagreed),
-        "wall_latency": (latency.wall_agreement_ms, disagreed),
-        "decision": (latency.decision_ms, np.isnan(latency.decision_ms)),
-        "leader": (run.time_to_leader.time_ms, run.time_to_leader.lower_bound),
-    }[family]
+    values, failed = series.samples(ElectionData(run.epochs, run.latency, run.time_to_leader))
     ranked = np.where(failed, inf, values)
-    if family == "leader" and failed.any() and (tick := run.next_leader_tick) is not None:
+    if series.awaits_leader and failed.any() and (tick := run.next_leader_tick) is not None:
         scenario = run.trajectory.scenario
         starts = run.time_to_leader.epoch[failed] * scenario.election.period_ticks
         ranked[failed] = ticks_to_ms(scenario, tick - starts)

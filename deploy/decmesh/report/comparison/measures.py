@@ -8,7 +8,10 @@ from collections.abc import Iterator, Sequence
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.judgement import Status
-from decmesh.metrics.measures import COVERED_BY, FAILOVER, lower_bounds, measure_names
+from decmesh.metrics.measures.names import covered_by, measure_names
+from decmesh.metrics.measures.record import Kind, Section
+from decmesh.metrics.measures.table import MEASURES
+from decmesh.metrics.measures.values import lower_bounds
 from decmesh.recording.time_range import EXCERPT
 from decmesh.report.comparison.differences import Trait
 from decmesh.report.comparison.setting import NONE
@@ -21,20 +24,6 @@ NOTES = {
     LOWER_BOUND: "A lower bound, because the run ended before the next correct decision.",
     UNDEFINED: "The run has no such value, e.g. because it did not settle or had no election.",
 }
-MOTION = {"overshoot_deg": "°", "settling_band_s": " s", "lean_deg": "°", "energy_j": " J"}
-ELECTIONS = {"rounds_max": "", "latency_max_ms": " ms", "leader_max_ms": " ms"}
-OCCASIONAL = {
-    "failover_ms": " ms",
-    "recovery_ms": " ms",
-    "chatter_nm": " N m",
-    "foot_tilt_deg": "°",
-    "sideways_cm": " cm",
-    "bus_load": "",
-    "cpu_load_max": "",
-    "missed_share": "",
-}
-"""Measures that are shown only if a run has a value other than 0, or has lost a leader."""
-UNITS = MOTION | ELECTIONS | OCCASIONAL
 OUTCOMES = {Status.PASS: "met", Status.INCONCLUSIVE: "inconclusive", Status.FAIL: "violated"}
 
 
@@ -47,19 +36,27 @@ def measure_rows(runs: Sequence[RunAnalysis]) -> list[Trait]:
         *([Trait("time range", tuple(map(_time_range, runs)))] * has_excerpt),
         *([Trait("warnings", tuple(map(_warnings, runs)))] * any(run.verdicts for run in runs)),
         *_requirement_rows(runs),
-        *(_measure_row(name, runs) for name in MOTION),
+        *(_measure_row(name, runs) for name in _names_in(Section.MOTION)),
     ]
     if any(run.trajectory.scenario.election.enabled for run in runs):
         rows.append(Trait("failed elections", tuple(map(_failed_elections, runs))))
-        rows += (_measure_row(name, runs) for name in ELECTIONS)
-    shown = (name for name in OCCASIONAL if any(_has_occurred(run, name) for run in runs))
+        rows += (_measure_row(name, runs) for name in _names_in(Section.ELECTIONS))
+    occasional = _names_in(Section.OCCASIONAL)
+    shown = (name for name in occasional if any(_has_occurred(run, name) for run in runs))
     return [*rows, *(_measure_row(name, runs) for name in shown)]
 
 
 def notes_on(rows: Sequence[Trait]) -> list[tuple[str, str]]:
     """Return the marks that the measures have, with their explanations."""
-    cells = [cell for row in rows if row.name in UNITS for cell in row.values]
+    cells = [cell for row in rows if row.name in MEASURES for cell in row.values]
     return [(mark, note) for mark, note in NOTES.items() if any(mark in cell for cell in cells)]
+
+
+def _names_in(section: Section) -> list[str]:
+    """Return the measures of a section, in the order of their rows."""
+    places = {name: entry.compared for name, entry in MEASURES.items() if entry.compared}
+    names = [name for name, (own, _) in places.items() if own is section]
+    return sorted(names, key=lambda name: places[name][1])
 
 
 def _ending(run: RunAnalysis) -> str:
@@ -107,17 +104,20 @@ def _has_lost_leader(run: RunAnalysis) -> bool:
 
 
 def _has_occurred(run: RunAnalysis, name: str) -> bool:
-    return bool(_value(run, name)) or (name == FAILOVER and _has_lost_leader(run))
+    is_failover = MEASURES[name].kind is Kind.FAILOVER
+    return bool(_value(run, name)) or (is_failover and _has_lost_leader(run))
 
 
 def _cell(run: RunAnalysis, name: str) -> str:
     if (value := _value(run, name)) is None:
         return UNDEFINED if _applies(run, name) else NONE
-    if name == FAILOVER and not value:  # No fail-over took place, so 0 is not a fast one.
+    entry = MEASURES[name]
+    if entry.kind is Kind.FAILOVER and not value:  # None took place, so 0 is not a fast one.
         return "another board was enabled" if _has_lost_leader(run) else "no leader lost"
     number = f"{value:,.0f}" if abs(value) >= 1e3 else f"{value:.4g}"  # noqa: PLR2004 - four digits
-    text = LOWER_BOUND * (name in (lower_bounds(run) or ())) + number + UNITS[name]
-    if name in COVERED_BY:
-        covered, epochs = run.measure(COVERED_BY[name]), run.measure("epochs")
+    unit = entry.unit if entry.unit in ("", "°") else f" {entry.unit}"
+    text = LOWER_BOUND * (name in (lower_bounds(run) or ())) + number + unit
+    if count := covered_by(name):
+        covered, epochs = run.measure(count), run.measure("epochs")
         text += f" (in {covered:,} of {epochs:,})" if covered != epochs else ""
-    return f"{text} {FELL}" if run.fell and name in MOTION else text
+    return f"{text} {FELL}" if run.fell and name in _names_in(Section.MOTION) else text

@@ -20,6 +20,8 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import FuncFormatter, MaxNLocator, NullFormatter
 from matplotlib.transforms import ScaledTranslation
 
+from decmesh.metrics.measures.names import measure_of
+from decmesh.metrics.measures.record import Kind
 from decmesh.plots.drawing import INK, board_colour, labelled_rows, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
@@ -132,7 +134,7 @@ def _line_figure(
             line_style = _line_style(order, count)
             label = f"{series.key} = {value}" if series and _has_label(order, series) else None
             groups = grouped(line_rows, [x.key], [name])
-            if name == FALLS:
+            if measure_of(name).kind is Kind.FALL:
                 offset_pt = min(OFFSET_PT, 6 * OFFSET_PT / count) * (order - (count - 1) / 2)
                 _fall_line(axes, x, groups, offset_pt, label=label, **line_style)
             else:
@@ -151,7 +153,7 @@ def _line_figure(
 
 
 def _title(rows: Sequence[dict[str, Any]], name: str, separator: str = " ") -> str:
-    if name == FALLS:
+    if measure_of(name).kind is Kind.FALL:
         return TITLE
     total = group_of(rows, [name])
     if name not in total.elections_covered or not total.elections:
@@ -203,7 +205,7 @@ def _scatter_figure(
     figure, panels = _panels(len(measured), len(shown))
     for i, axes in enumerate(panels):
         name, x = measured[i // len(shown)], shown[i % len(shown)]
-        if name == FALLS:
+        if measure_of(name).kind is Kind.FALL:
             _binned_fall_rates(axes, x, rows)
         else:
             _dots(axes, x, rows, name)

@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
-from decmesh.metrics.measures import COVERED_BY, OUTCOME_MEASURES
+from decmesh.metrics.measures.names import covered_by, measure_of
 from decmesh.studies.fall_rate import FallRate, fall_rate
 from decmesh.studies.run_status import FAILED, status_in
 from decmesh.studies.study.outages import OUTAGE_CAVEATS, MissedOutages, missed_outages
@@ -91,9 +91,9 @@ def group_of(
         fall_rate=fall_rate(endings[FELL], len(valid)),
         elections=sum(run.get("epochs") or 0 for run in valid),
         elections_covered={
-            name: sum(run.get(COVERED_BY[name]) or 0 for run in valid)
+            name: sum(run.get(count) or 0 for run in valid)
             for name in measured
-            if name in COVERED_BY
+            if (count := covered_by(name))
         },
         requirements=tallies(runs),
         no_outage={
@@ -126,6 +126,6 @@ def _spread(name: str, valid: Sequence[dict[str, Any]], runs: int) -> MeasureSpr
         most=max(values),
         never=len(valid) - len(defined),
         left_out=runs - len(defined),
-        fallen=0 if name in OUTCOME_MEASURES else fallen,
+        fallen=0 if measure_of(name).is_outcome else fallen,
         lower_bound=any(is_lower_bound(run, name) for run in defined),
     )

@@ -16,7 +16,8 @@ from typing import Any, NamedTuple
 
 from decmesh.metrics.injected.faults import FaultKind
 from decmesh.metrics.judging.caveats import CAVEATS, NO_OUTAGE
-from decmesh.metrics.measures import FAILOVER
+from decmesh.metrics.measures.names import measure_of
+from decmesh.metrics.measures.record import Kind
 from decmesh.metrics.posture.indices import split_side
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.studies.study.requirements import CAVEAT_NAMES, EVIDENCE
@@ -98,7 +99,7 @@ def _unexplained_zeros(row: dict[str, Any]) -> list[str]:
     return [
         name
         for name, caveat in OUTAGE_CAVEATS.items()
-        if split_side(name)[1] == FAILOVER and row.get(name) == 0 and caveat not in caveats
+        if measure_of(name).kind is Kind.FAILOVER and row.get(name) == 0 and caveat not in caveats
     ]
 
 

@@ -4,12 +4,8 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from decmesh.metrics.judging.requirements import check_in_process, needs_processes
-from decmesh.metrics.measures import (
-    FURTHER_MEASURES,
-    STANCE_MEASURES,
-    measure_names,
-    wall_measure_names,
-)
+from decmesh.metrics.measures.names import measure_names, names_needing, wall_measure_names
+from decmesh.metrics.measures.record import Needs
 from decmesh.scenario.settings import hint
 from decmesh.studies.study import design
 from decmesh.studies.study.design import DesignError, KeyGroup, Point, Sampling, ValueRange
@@ -47,7 +43,7 @@ class StudyRequest(NamedTuple):
     @property
     def further(self) -> bool:
         """Whether a measure needs a second run."""
-        return not set(self.measured).isdisjoint(FURTHER_MEASURES)
+        return not set(self.measured).isdisjoint(names_needing(Needs.SECOND_RUN))
 
 
 def study_request(
@@ -91,7 +87,7 @@ def check_request(request: StudyRequest) -> None:
     for name in request.measured:
         if name in wall_measure_names(scenario):
             raise OptionError(needs_processes(name), "--measure")
-        if name in STANCE_MEASURES and not scenario.has_two_legs:
+        if name in names_needing(Needs.TWO_LEGS) and not scenario.has_two_legs:
             line = f"{name} needs two legs; add --set body.legs=2, also if you vary body.legs"
             raise OptionError(line, "--measure")
         if name not in available:

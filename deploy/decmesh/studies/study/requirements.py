@@ -10,14 +10,13 @@ from typing import Any, NamedTuple
 from decmesh.metrics.judging.caveats import with_caveats
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import (
-    RANKED,
     is_recovery,
     judged,
     required_value,
     value_text,
 )
-from decmesh.metrics.measures import COVERED_BY, FAILOVER
-from decmesh.metrics.posture.indices import split_side
+from decmesh.metrics.measures.names import covered_by, measure_of
+from decmesh.metrics.measures.record import Percentile
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.requirements import Requirement, parse_requirement
 from decmesh.tabular.percentiles import nearest_rank_index
@@ -58,7 +57,7 @@ def ranked_values(run: RunMetrics, row: dict[str, Any]) -> dict[str, float | Non
     In a percentile or a fail-over, None is infinite. The recovery times are always included. A row
     without them is from an earlier release, and does not show whether a fault outlasted its run.
     """
-    values = {name: required_value(run, name) for name in row if _is_ranked(name)}
+    values = {name: required_value(run, name) for name in row if measure_of(name).can_be_infinite}
     changed = {
         name: None if isinf(value) else value
         for name, value in values.items()
@@ -139,15 +138,11 @@ def _tally(results: Sequence[RequirementResult]) -> RequirementTally:
     )
 
 
-def _is_ranked(name: str) -> bool:
-    return split_side(name)[1] in (FAILOVER, *RANKED)
-
-
 def _stored_value(row: dict[str, Any], name: str) -> float | None:
     value: float | None = row[name]
     if is_recovery(name):
         value = row[RANKED_VALUES][name]
-    if not _is_ranked(name):
+    if not measure_of(name).can_be_infinite:
         return value
     if RANKED_VALUES not in row:
         return _inferred_value(row, name)
@@ -160,12 +155,13 @@ def _stored_value(row: dict[str, Any], name: str) -> float | None:
 def _inferred_value(row: dict[str, Any], name: str) -> float | None:
     """Derive a ranked value from a row that has none. Raises KeyError if that is impossible."""
     value: float | None = row[name]
-    rank = RANKED[name][1]
-    if name not in COVERED_BY:
+    if not isinstance(kind := measure_of(name).kind, Percentile):
+        raise KeyError(name)
+    if (count := covered_by(name)) is None:
         if name not in (row[LOWER_BOUNDS] or "").split():
             return value
-    elif not row["epochs"] or row[COVERED_BY[name]] == row["epochs"]:
+    elif not row["epochs"] or row[count] == row["epochs"]:
         return value
-    elif nearest_rank_index(row["epochs"], PERCENTS[rank]) >= row[COVERED_BY[name]]:
+    elif nearest_rank_index(row["epochs"], PERCENTS[kind.rank]) >= row[count]:
         return inf
     raise KeyError(name)

@@ -19,10 +19,7 @@ from decmesh.launch.emulation import check_emulation, reject_serial_chips
 from decmesh.metrics.injected.fault_free import first_baseline_differs
 from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.requirements import check_in_process, check_requirements
-from decmesh.metrics.measures import (
-    COVERED_BY,
-    LATENCY_MEASURES,
-)
+from decmesh.metrics.measures.names import covered_by, measure_names
 from decmesh.scenario.messages.link_overrides import link_override_notes
 from decmesh.scenario.messages.stimulus_notes import stimulus_notes
 from decmesh.scenario.requirements import requirement_notes
@@ -223,18 +220,24 @@ def _decode(task: StudyTask, entry: Entry) -> Row:
     outdated = BASELINE not in entry and first_baseline_differs(task.scenario)
     dropped = (BASELINE, COLLAPSE_CHECKED, *(FURTHER if outdated else ()))
     entry = {name: value for name, value in entry.items() if name not in dropped}
-    latency = set(LATENCY_MEASURES).intersection(task.measured)
-    latency |= {COVERED_BY[name] for name in latency if name in COVERED_BY}
-    if missing := {"ending", *latency, *(FURTHER if task.needs_further else ())} - entry.keys():
+    if missing := {"ending", *(FURTHER if task.needs_further else ())} - entry.keys():
         raise KeyError(missing)
     if task.optimising and "fell" not in entry:  # Its release did not detect a collapsed posture.
         raise KeyError("fell")
     if status.ending in (FELL, DIVERGED):  # Earlier releases stored settling times for these.
         entry = entry | {name: None for name in entry if name.endswith(SETTLING_TIMES)}
     row = entry | {"fell": int(status.ending == FELL), "verdicts": status.verdicts}
+    if missing := _missing_measures(task, row):
+        raise KeyError(missing)
     row_results(task.scenario.requirements, row)  # Raises KeyError if a value is missing.
     row_judgement(row)  # Raises ValueError for a category of a later release.
     return row
+
+
+def _missing_measures(task: StudyTask, row: Row) -> set[str]:
+    """Return the requested measures that a new run would have, but a stored row lacks."""
+    missing = {*task.measured, *filter(None, map(covered_by, task.measured))} - row.keys()
+    return missing and missing.intersection(measure_names(task.scenario))
 
 
 SCENARIO_RUNS = Experiment[StudyTask, Row](

@@ -7,15 +7,9 @@ from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
-from decmesh.metrics.measures import (
-    FURTHER_MEASURES,
-    LATENCY_MEASURES,
-    OUTCOME_MEASURES,
-    RUN_MEASURES,
-    hardware_measure_names,
-    lower_bounds,
-    part_measure_names,
-)
+from decmesh.metrics.measures.names import measure_names, names_needing
+from decmesh.metrics.measures.record import Needs
+from decmesh.metrics.measures.values import lower_bounds
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.studies.run_status import FAILED, status_of
 from decmesh.studies.study.outages import leader_evidence
@@ -30,7 +24,7 @@ from protocol.robot.scenario import Scenario
 
 SUMMARY = "summary"
 """Key of the optional run summary in a row. It is nested, so tables omit it."""
-FURTHER = tuple(FURTHER_MEASURES)
+FURTHER = tuple(names_needing(Needs.SECOND_RUN))
 Row = dict[str, Any]
 """One run: its varied values by key, followed by its results under the names in `MEASURES`."""
 
@@ -88,11 +82,13 @@ def _row(task: StudyTask, run: RunAnalysis) -> Row:
         return {name: run.measure(name) for name in names}
 
     status, bounds = status_of(run), lower_bounds(run)
+    general = names_needing(Needs.NOTHING)
+    skipped = {*general, *FURTHER}
     row = {
         "ending": status.ending,
-        **measured(*OUTCOME_MEASURES, *RUN_MEASURES, *LATENCY_MEASURES),
+        **measured(*general),
         LOWER_BOUNDS: None if bounds is None else " ".join(bounds),
-        **measured(*hardware_measure_names(task.scenario), *part_measure_names(task.scenario)),
+        **measured(*(name for name in measure_names(task.scenario) if name not in skipped)),
         **(measured(*FURTHER) if task.needs_further else {}),
         **({SUMMARY: run.summary} if task.summarise else {}),
         "state_sha256": run.trajectory.state_sha256,

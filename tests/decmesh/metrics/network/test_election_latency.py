@@ -5,7 +5,8 @@ import pytest
 
 import decmesh
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.measures import LATENCY_MEASURES, lower_bounds
+from decmesh.metrics.measures.table import MEASURES
+from decmesh.metrics.measures.values import lower_bounds
 from decmesh.metrics.network.election_latency import election_latency
 from decmesh.recording.epochs import epochs
 from decmesh.recording.reading import read_recording
@@ -153,5 +154,7 @@ def test_a_plugged_board_counts_from_the_end_of_its_start_up(tmp_path, plug_s):
 
 def test_without_elections_no_latency_is_measured():
     analysis = RunAnalysis(recordings.run("paper", SHORT, "election.enabled=false"))
-    assert {analysis.measure(name) for name in LATENCY_MEASURES} == {None}
+    names = list(MEASURES)
+    names = names[names.index("leader_p50_ms") : names.index("failover_ms") + 1]
+    assert {analysis.measure(name) for name in names} == {None}
     assert lower_bounds(analysis) is None

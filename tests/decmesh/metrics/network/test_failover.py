@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.metrics.measures import lower_bounds
+from decmesh.metrics.measures.values import lower_bounds
 from decmesh.metrics.network.failover import failovers
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording import trajectory

@@ -1,156 +1,42 @@
-"""Scalar measures of a run, by name: the columns of a study.
+"""The definition of each measure: its formula and its properties.
 
-Each entry below is the whole definition of a measure; the manual's table is generated from them.
-The indices of each controlled variable are measures too, such as `TS_overshoot_deg`.
-
-With two legs, a measure of the elections, the board states or a controlled variable is that of the
-worse leg, and undefined if it is in either. The prefix `left_` or `right_` selects one leg.
+An entry of `MEASURES` is all that requirements, studies, comparisons, the Python API and the
+manual's table need; `record` explains its fields. A fraction is also listed in `FRACTIONS` of
+`decmesh.scenario.requirements`, so that its limit can be written as a percentage.
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from functools import lru_cache
-from math import isfinite
-from typing import NamedTuple
 
 import numpy as np
 
 from decmesh.metrics.injected.fault_free import without_faults
+from decmesh.metrics.measures.record import (
+    Formula,
+    Kind,
+    Legs,
+    Measure,
+    Needs,
+    Percentile,
+    Section,
+    Series,
+)
 from decmesh.metrics.network.bus import BusSummary
 from decmesh.metrics.network.consensus_summary import LatencySummary
-from decmesh.metrics.network.failover import first_open_loss
 from decmesh.metrics.network.latency import Distribution
 from decmesh.metrics.network.plugs import PlugTiming
 from decmesh.metrics.posture.holders import holder_error_deg
-from decmesh.metrics.posture.indices import (
-    NEVER,
-    Elections,
-    Indices,
-    samples,
-    split_side,
-    variables_of,
-)
+from decmesh.metrics.posture.indices import NEVER, Elections, samples
 from decmesh.metrics.posture.stance import sideways_cm, trunk_tilt_rad
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.mcu_load import McuLoad
 from decmesh.recording.trajectory import simulated
 from decmesh.tabular.columns import Floats
-from protocol.robot.biped import SIDES
-from protocol.robot.scenario import Scenario, canonical, decode
+from protocol.robot.scenario import canonical, decode
 from protocol.robot.states import State
 
 STANDING_FROM_S = 2.0
 """The time by which the paper's body has risen. Later samples count as standing."""
-RANKS = ("p50", "p99", "max")
-FAILOVER = "failover_ms"
-COVERED_BY = {
-    side + pattern.format(rank): side + count
-    for side in ("", "left_", "right_")
-    for pattern, count in (
-        ("rounds_{}", "latency_elections"),
-        ("latency_{}_ms", "latency_elections"),
-        ("decision_{}_ms", "decision_elections"),
-    )
-    for rank in RANKS
-}
-"""For each measure that skips elections, the measure that counts those it covers."""
-
-Formula = Callable[[RunMetrics], float | None]
-
-
-class Measure(NamedTuple):
-    """The definition of a measure."""
-
-    meaning: str
-    """The description in the manual."""
-    formula: Formula
-    """Returns None where the measure is undefined."""
-
-
-def measure_names(scenario: Scenario) -> list[str]:
-    """Return the names of all measures of a scenario's runs."""
-    return [
-        *OUTCOME_MEASURES,
-        *RUN_MEASURES,
-        *LATENCY_MEASURES,
-        *hardware_measure_names(scenario),
-        *(REALTIME_MEASURES if scenario.realtime else ()),
-        *FURTHER_MEASURES,
-        *part_measure_names(scenario),
-    ]
-
-
-def wall_measure_names(scenario: Scenario) -> list[str]:
-    """Return the names of the further measures of a run whose boards are processes."""
-    prefixes = ["", *(f"{side}_" for side in SIDES if scenario.has_two_legs)]
-    return [prefix + name for prefix in prefixes for name in WALL_MEASURES]
-
-
-def part_measure_names(scenario: Scenario) -> list[str]:
-    """Return the names of the measures of a scenario's controlled variables and of each leg."""
-    upright_rad = np.zeros((1, len(scenario.boards)))
-    variables = [variable.name for variable in variables_of(scenario, upright_rad)]
-    if not scenario.has_two_legs:
-        return [*variable_measure_names(variables)]
-    sided = variables[len(scenario.holders) :]
-    planar = [split_side(name)[1] for name in sided]
-    in_both = [name for name in planar if planar.count(name) == len(SIDES)]
-    of_legs = (f"{side}_{name}" for side in SIDES for name in PER_LEG if name not in WALL_MEASURES)
-    return [*variable_measure_names([*in_both, *sided]), *of_legs]
-
-
-def hardware_measure_names(scenario: Scenario) -> list[str]:
-    """Return the names of the measures of a scenario's emulated boards, bus and two legs."""
-    return [
-        *(MCU_MEASURES if scenario.emulated else ()),
-        *(BUS_MEASURES if scenario.bus else ()),
-        *(STANCE_MEASURES if scenario.has_two_legs else ()),
-    ]
-
-
-def variable_measure_names(variables: Iterable[str]) -> dict[str, tuple[str, str]]:
-    """Return the variable and the index of each measure of some controlled variables."""
-    return {f"{name}_{index}": (name, index) for name in variables for index in Indices._fields}
-
-
-def measure(run: RunMetrics, name: str) -> float | None:
-    """Compute a measure; None if it is undefined or not finite. Raises KeyError if unknown."""
-    legs, planar = legs_of(run, name)
-    if legs:
-        return worse_value(planar, [measure(leg, planar) for leg in legs])
-    if name in MEASURES:
-        value = MEASURES[name].formula(run)
-    else:
-        variable, index = variable_measure_names(run.indices)[name]
-        value = getattr(run.indices[variable], index)
-    return value if value is not None and isfinite(value) else None
-
-
-def legs_of(run: RunMetrics, name: str) -> tuple[list[RunMetrics], str]:
-    """Return the legs from which a measure comes, if any, and its name in them."""
-    if not run.legs or (name in MEASURES and name not in WORSE_LEG):
-        return [], name
-    side, planar = split_side(name)
-    if planar in MEASURES and planar not in PER_LEG:
-        raise KeyError(name)
-    return list(run.legs.values()) if side is None else [run.legs[side]], planar
-
-
-def worse_value(name: str, values: Sequence[float | None]) -> float | None:
-    """Combine the values of a measure in the legs; None if one is undefined."""
-    defined = [value for value in values if value is not None]
-    return WORSE_LEG.get(name, max)(defined) if len(defined) == len(values) else None
-
-
-def lower_bounds(run: RunMetrics) -> list[str] | None:
-    """Return the measures that are only lower bounds in this run; None without elections."""
-    if run.legs and run.trajectory.scenario.election.enabled:
-        found = [(side, name) for side, leg in run.legs.items() for name in lower_bounds(leg) or ()]
-        return [*dict.fromkeys(name for _, name in found), *map("_".join, found)]
-    if run.leader_summary is None:
-        return None
-    bounds = run.leader_summary.time_to_leader_lower_bound or {}
-    names = [f"leader_{rank}_ms" for rank, is_bound in bounds.items() if is_bound]
-    return names if first_open_loss(run.failovers) is None else [*names, FAILOVER]
 
 
 def _overshoot_deg(run: RunMetrics) -> float | None:
@@ -274,275 +160,356 @@ def _of_bus(value: Callable[[BusSummary], float | None]) -> Formula:
     return lambda run: None if run.bus is None else value(run.bus)
 
 
-OUTCOME_MEASURES = {
-    "ended_s": Measure(
-        "Simulated time at which the run ended; for a fall, the time of the fall.",
-        lambda run: run.ended_s,
-    ),
-    "fell": Measure(
-        "1 if the body fell or collapsed, otherwise 0. Its mean is the fall rate.",
-        lambda run: int(run.fell),
-    ),
-}
-"""The ending of a run."""
-
-RUN_MEASURES = {
-    "overshoot_deg": Measure(
-        "Largest excursion of a controlled variable past its reference.", _overshoot_deg
-    ),
-    "rise_s": Measure(
-        "Longest rise time of the controlled variables; None if one never reached its reference.",
-        lambda run: _longest(indices.rise_s for indices in run.indices.values()),
-    ),
-    "settling_band_s": Measure(
-        "Time until all variables stay within 2 % of their peak error; None if one did not settle.",
-        lambda run: _longest(indices.settling_band_s for indices in run.indices.values()),
-    ),
-    "energy_j": Measure("Positive mechanical work of all joints.", lambda run: run.energy.positive),
-    "energy_absolute_j": Measure(
-        "Absolute mechanical work of all joints.", lambda run: run.energy.absolute
-    ),
-    "energy_net_j": Measure(
-        "Net (signed) mechanical work of all joints.", lambda run: run.energy.net
-    ),
-    "lean_deg": Measure(
-        "RMS over the run of the largest segment angle from the vertical.",
-        lambda run: _rms_of_largest_deg(_leans_rad(run)),
-    ),
-    "standing_deg": Measure(
-        "As `lean_deg`, but from 2 s onward; None for a shorter run.", _standing_deg
-    ),
-    "chatter_nm": Measure(
-        "Largest amplitude of a sustained torque oscillation; 0 without chatter.",
-        lambda run: max((joint.amplitude_nm for joint in run.chatter), default=0.0),
-    ),
-    "forward_cm": Measure(
-        "Maximum distance of the centre of mass forward of the ankle.",
-        lambda run: run.com_path.forward_cm,
-    ),
-    "enclosed_cm2": Measure(
-        "Area between the path of the centre of mass and the straight line between its ends.",
-        lambda run: run.com_path.enclosed_cm2,
-    ),
-    "epochs": Measure(
-        "Number of elections. This and the next three measures are None if elections are disabled.",
-        lambda run: run.elections.epochs if run.elections else None,
-    ),
-    "agreed": Measure(
-        "Fraction of elections that reached agreement.",
-        _election_fraction(lambda counts: counts.epochs - counts.rounds_to_agreement[NEVER]),
-    ),
-    "several_enabled": Measure(
-        "Fraction of elections that enabled more than one board.",
-        _election_fraction(lambda counts: counts.enabled_2_or_more),
-    ),
-    "none_enabled": Measure(
-        "Fraction of elections that enabled no board.",
-        _election_fraction(lambda counts: counts.enabled_0),
-    ),
-    "holding": Measure(
-        "Fraction of board ticks that reused the last sample because frames were missing.",
-        _state_fraction(State.HOLDING),
-    ),
-    "extrapolating": Measure(
-        "Fraction of board ticks that extrapolated the last sample.",
-        _state_fraction(State.EXTRAPOLATING),
-    ),
-    "reckoning": Measure(
-        "Fraction of board ticks that estimated the orientation from the foot up (dead reckoning).",
-        _state_fraction(State.RECKONING),
-    ),
-    "predicting": Measure(
-        "Fraction of board ticks that predicted missing data from above (fail-operational).",
-        _state_fraction(State.PREDICTING),
-    ),
-    "isolated": Measure(
-        "Fraction of board ticks that held still, cut off from the ground (fail-operational).",
-        _state_fraction(State.ISOLATED),
-    ),
-    "reconstructing": Measure(
-        "Fraction of board ticks that replaced a failed sensor (fail-operational).",
-        _state_fraction(State.RECONSTRUCTING),
-    ),
-}
-"""Measures of one run. Indices refer to the worst controlled variable."""
-
-
 def _stale_ticks(run: RunMetrics) -> float | None:
     if run.realtime is None:
         return None
     return max(board["torque_stale_ticks"] for board in run.realtime["boards"].values())
 
 
-LATENCY_MEASURES = {
+ROUNDS = Series(
+    lambda data: (data.epochs.rounds_to_agreement.astype(float), ~data.epochs.agreed()),
+    failures="elections without agreement",
+    covered_by="latency_elections",
+    awaits_leader=False,
+)
+LATENCY = Series(
+    lambda data: (data.latency.agreement_ms, np.isnan(data.latency.agreement_ms)),
+    failures="elections without agreement",
+    covered_by="latency_elections",
+    awaits_leader=False,
+)
+WALL_LATENCY = Series(
+    lambda data: (data.latency.wall_agreement_ms, np.isnan(data.latency.agreement_ms)),
+    failures="elections without agreement",
+    covered_by=None,
+    awaits_leader=False,
+)
+DECISION = Series(
+    lambda data: (data.latency.decision_ms, np.isnan(data.latency.decision_ms)),
+    failures="elections without a decision",
+    covered_by="decision_elections",
+    awaits_leader=False,
+)
+LEADER = Series(
+    lambda data: (data.leader.time_ms, data.leader.lower_bound),
+    failures="epochs that no correct decision followed",
+    covered_by=None,
+    awaits_leader=True,
+)
+
+MEASURES = {
+    # The ending of the run.
+    "ended_s": Measure(
+        "Simulated time at which the run ended; for a fall, the time of the fall.",
+        lambda run: run.ended_s,
+        "s", Kind.END_TIME, Needs.NOTHING, Legs.WHOLE, None,
+    ),
+    "fell": Measure(
+        "1 if the body fell or collapsed, otherwise 0. Its mean is the fall rate.",
+        lambda run: int(run.fell),
+        "", Kind.FALL, Needs.NOTHING, Legs.WHOLE, None,
+    ),
+    # The motion. Indices refer to the worst controlled variable.
+    "overshoot_deg": Measure(
+        "Largest excursion of a controlled variable past its reference.",
+        _overshoot_deg,
+        "°", Kind.PLAIN, Needs.NOTHING, Legs.WHOLE, (Section.MOTION, 1),
+    ),
+    "rise_s": Measure(
+        "Longest rise time of the controlled variables; None if one never reached its reference.",
+        lambda run: _longest(indices.rise_s for indices in run.indices.values()),
+        "s", Kind.PLAIN, Needs.NOTHING, Legs.WHOLE, None,
+    ),
+    "settling_band_s": Measure(
+        "Time until all variables stay within 2 % of their peak error; None if one did not settle.",
+        lambda run: _longest(indices.settling_band_s for indices in run.indices.values()),
+        "s", Kind.PLAIN, Needs.NOTHING, Legs.WHOLE, (Section.MOTION, 2),
+    ),
+    "energy_j": Measure(
+        "Positive mechanical work of all joints.",
+        lambda run: run.energy.positive,
+        "J", Kind.ENERGY, Needs.NOTHING, Legs.WHOLE, (Section.MOTION, 4),
+    ),
+    "energy_absolute_j": Measure(
+        "Absolute mechanical work of all joints.",
+        lambda run: run.energy.absolute,
+        "J", Kind.ENERGY, Needs.NOTHING, Legs.WHOLE, None,
+    ),
+    "energy_net_j": Measure(
+        "Net (signed) mechanical work of all joints.",
+        lambda run: run.energy.net,
+        "J", Kind.ENERGY, Needs.NOTHING, Legs.WHOLE, None,
+    ),
+    "lean_deg": Measure(
+        "RMS over the run of the largest segment angle from the vertical.",
+        lambda run: _rms_of_largest_deg(_leans_rad(run)),
+        "°", Kind.PLAIN, Needs.NOTHING, Legs.WHOLE, (Section.MOTION, 3),
+    ),
+    "standing_deg": Measure(
+        "As `lean_deg`, but from 2 s onward; None for a shorter run.",
+        _standing_deg,
+        "°", Kind.PLAIN, Needs.NOTHING, Legs.WHOLE, None,
+    ),
+    "chatter_nm": Measure(
+        "Largest amplitude of a sustained torque oscillation; 0 without chatter.",
+        lambda run: max((joint.amplitude_nm for joint in run.chatter), default=0.0),
+        "N m", Kind.PLAIN, Needs.NOTHING, Legs.WHOLE, (Section.OCCASIONAL, 3),
+    ),
+    "forward_cm": Measure(
+        "Maximum distance of the centre of mass forward of the ankle.",
+        lambda run: run.com_path.forward_cm,
+        "cm", Kind.PLAIN, Needs.NOTHING, Legs.WHOLE, None,
+    ),
+    "enclosed_cm2": Measure(
+        "Area between the path of the centre of mass and the straight line between its ends.",
+        lambda run: run.com_path.enclosed_cm2,
+        "cm²", Kind.PLAIN, Needs.NOTHING, Legs.WHOLE, None,
+    ),
+    # The outcomes of the elections, and the states of the boards.
+    "epochs": Measure(
+        "Number of elections. This and the next three measures are None if elections are disabled.",
+        lambda run: run.elections.epochs if run.elections else None,
+        "", Kind.COUNT, Needs.NOTHING, Legs.MIN, None,
+    ),
+    "agreed": Measure(
+        "Fraction of elections that reached agreement.",
+        _election_fraction(lambda counts: counts.epochs - counts.rounds_to_agreement[NEVER]),
+        "", Kind.ELECTION_FRACTION, Needs.NOTHING, Legs.MIN, None,
+    ),
+    "several_enabled": Measure(
+        "Fraction of elections that enabled more than one board.",
+        _election_fraction(lambda counts: counts.enabled_2_or_more),
+        "", Kind.ELECTION_FRACTION, Needs.NOTHING, Legs.MAX, None,
+    ),
+    "none_enabled": Measure(
+        "Fraction of elections that enabled no board.",
+        _election_fraction(lambda counts: counts.enabled_0),
+        "", Kind.ELECTION_FRACTION, Needs.NOTHING, Legs.MAX, None,
+    ),
+    "holding": Measure(
+        "Fraction of board ticks that reused the last sample because frames were missing.",
+        _state_fraction(State.HOLDING),
+        "", Kind.PLAIN, Needs.NOTHING, Legs.MAX, None,
+    ),
+    "extrapolating": Measure(
+        "Fraction of board ticks that extrapolated the last sample.",
+        _state_fraction(State.EXTRAPOLATING),
+        "", Kind.PLAIN, Needs.NOTHING, Legs.MAX, None,
+    ),
+    "reckoning": Measure(
+        "Fraction of board ticks that estimated the orientation from the foot up (dead reckoning).",
+        _state_fraction(State.RECKONING),
+        "", Kind.PLAIN, Needs.NOTHING, Legs.MAX, None,
+    ),
+    "predicting": Measure(
+        "Fraction of board ticks that predicted missing data from above (fail-operational).",
+        _state_fraction(State.PREDICTING),
+        "", Kind.PLAIN, Needs.NOTHING, Legs.MAX, None,
+    ),
+    "isolated": Measure(
+        "Fraction of board ticks that held still, cut off from the ground (fail-operational).",
+        _state_fraction(State.ISOLATED),
+        "", Kind.PLAIN, Needs.NOTHING, Legs.MAX, None,
+    ),
+    "reconstructing": Measure(
+        "Fraction of board ticks that replaced a failed sensor (fail-operational).",
+        _state_fraction(State.RECONSTRUCTING),
+        "", Kind.PLAIN, Needs.NOTHING, Legs.MAX, None,
+    ),
+    # Consensus rounds, latency in simulated time, and traffic. All are None without elections.
     "leader_p50_ms": Measure(
         "Median time from the start of an epoch to the next correct decision, over all epochs.",
         _leader_ms("p50"),
+        "ms", Percentile(LEADER, "p50"), Needs.NOTHING, Legs.MAX, None,
     ),
-    "leader_p99_ms": Measure("99th percentile of the time to leader.", _leader_ms("p99")),
-    "leader_max_ms": Measure("Longest time to leader.", _leader_ms("max")),
+    "leader_p99_ms": Measure(
+        "99th percentile of the time to leader.",
+        _leader_ms("p99"),
+        "ms", Percentile(LEADER, "p99"), Needs.NOTHING, Legs.MAX, None,
+    ),
+    "leader_max_ms": Measure(
+        "Longest time to leader.",
+        _leader_ms("max"),
+        "ms", Percentile(LEADER, "max"), Needs.NOTHING, Legs.MAX, (Section.ELECTIONS, 3),
+    ),
     "latency_p50_ms": Measure(
         "Median simulated time to agreement, over the elections that reached it.",
         _latency_ms("latency_ms", "p50"),
+        "ms", Percentile(LATENCY, "p50"), Needs.NOTHING, Legs.MAX, None,
     ),
     "latency_p99_ms": Measure(
-        "99th percentile of the time to agreement.", _latency_ms("latency_ms", "p99")
+        "99th percentile of the time to agreement.",
+        _latency_ms("latency_ms", "p99"),
+        "ms", Percentile(LATENCY, "p99"), Needs.NOTHING, Legs.MAX, None,
     ),
-    "latency_max_ms": Measure("Longest time to agreement.", _latency_ms("latency_ms", "max")),
+    "latency_max_ms": Measure(
+        "Longest time to agreement.",
+        _latency_ms("latency_ms", "max"),
+        "ms", Percentile(LATENCY, "max"), Needs.NOTHING, Legs.MAX, (Section.ELECTIONS, 2),
+    ),
     "rounds_p50": Measure(
         "Median number of rounds to agreement, over the elections that reached it.",
         _rounds(lambda rounds: rounds.p50),
+        "", Percentile(ROUNDS, "p50"), Needs.NOTHING, Legs.MAX, None,
     ),
     "rounds_p99": Measure(
-        "99th percentile of the rounds to agreement.", _rounds(lambda rounds: rounds.p99)
+        "99th percentile of the rounds to agreement.",
+        _rounds(lambda rounds: rounds.p99),
+        "", Percentile(ROUNDS, "p99"), Needs.NOTHING, Legs.MAX, None,
     ),
-    "rounds_max": Measure("Most rounds to agreement.", _rounds(lambda rounds: rounds.maximum)),
+    "rounds_max": Measure(
+        "Most rounds to agreement.",
+        _rounds(lambda rounds: rounds.maximum),
+        "", Percentile(ROUNDS, "max"), Needs.NOTHING, Legs.MAX, (Section.ELECTIONS, 1),
+    ),
     "latency_elections": Measure(
-        "Number of elections that the six measures above cover.", _elections_covered("latency_ms")
+        "Number of elections that the six measures above cover.",
+        _elections_covered("latency_ms"),
+        "", Kind.COUNT, Needs.NOTHING, Legs.MIN, None,
     ),
     "decision_p50_ms": Measure(
         "Median simulated time until the last board of an election had decided.",
         _latency_ms("decision_ms", "p50"),
+        "ms", Percentile(DECISION, "p50"), Needs.NOTHING, Legs.MAX, None,
     ),
     "decision_p99_ms": Measure(
-        "99th percentile of the time to decision.", _latency_ms("decision_ms", "p99")
+        "99th percentile of the time to decision.",
+        _latency_ms("decision_ms", "p99"),
+        "ms", Percentile(DECISION, "p99"), Needs.NOTHING, Legs.MAX, None,
     ),
-    "decision_max_ms": Measure("Longest time to decision.", _latency_ms("decision_ms", "max")),
+    "decision_max_ms": Measure(
+        "Longest time to decision.",
+        _latency_ms("decision_ms", "max"),
+        "ms", Percentile(DECISION, "max"), Needs.NOTHING, Legs.MAX, None,
+    ),
     "decision_elections": Measure(
         "Number of elections that the three measures above cover.",
         _elections_covered("decision_ms"),
+        "", Kind.COUNT, Needs.NOTHING, Legs.MIN, None,
     ),
     "messages_per_election": Measure(
         "Mean number of link frames that carried a vote; in a wireless election, broadcasts.",
         lambda run: _mean(run.latency.messages) if run.latency else None,
+        "", Kind.PLAIN, Needs.NOTHING, Legs.MAX, None,
     ),
     "bytes_per_election": Measure(
         "Mean total size of those frames; None in a wireless election.",
         lambda run: _mean(run.latency.bytes) if run.latency else None,
+        "", Kind.PLAIN, Needs.NOTHING, Legs.MAX, None,
     ),
     "recovery_ms": Measure(
         "Longest time from a heal or plug to the next correct election; None if one had none.",
         _recovery_ms,
+        "ms", Kind.RECOVERY, Needs.NOTHING, Legs.WHOLE_OR_SIDE, (Section.OCCASIONAL, 2),
     ),
-    FAILOVER: Measure(
+    "failover_ms": Measure(
         "Longest time from the loss of the enabled board until exactly one running board is"
         " enabled; 0 without such a loss.",
         lambda run: summary.failover_ms if (summary := run.failover_summary) else None,
+        "ms", Kind.FAILOVER, Needs.NOTHING, Legs.MAX, (Section.OCCASIONAL, 1),
     ),
-}
-"""Consensus rounds, latency in simulated time, and traffic. All are None without elections."""
-
-WALL_MEASURES = {
+    # Consensus latency on the wall clock, which depends on the machine.
     "wall_latency_p50_ms": Measure(
         "Median wall-clock time to agreement, over the elections that reached it. Needs boards"
         " that run as processes, as do the next two.",
         _latency_ms("wall_latency_ms", "p50"),
+        "ms", Percentile(WALL_LATENCY, "p50"), Needs.PROCESSES, Legs.MAX, None,
     ),
     "wall_latency_p99_ms": Measure(
         "99th percentile of the wall-clock time to agreement.",
         _latency_ms("wall_latency_ms", "p99"),
+        "ms", Percentile(WALL_LATENCY, "p99"), Needs.PROCESSES, Legs.MAX, None,
     ),
     "wall_latency_max_ms": Measure(
-        "Longest wall-clock time to agreement.", _latency_ms("wall_latency_ms", "max")
+        "Longest wall-clock time to agreement.",
+        _latency_ms("wall_latency_ms", "max"),
+        "ms", Percentile(WALL_LATENCY, "max"), Needs.PROCESSES, Legs.MAX, None,
     ),
-}
-"""Consensus latency on the wall clock, which depends on the machine."""
-
-MCU_MEASURES = {
+    # Emulated boards. Each value is that of the worst board.
     "cpu_load_p50": Measure(
         "Median CPU load of a tick; 1 is the whole tick. Needs `[board.mcu]`, as do the next"
         " three.",
         _worst_board(lambda load: load.load_p50),
+        "", Kind.PLAIN, Needs.MCU, Legs.WHOLE, None,
     ),
     "cpu_load_p99": Measure(
-        "99th percentile of the CPU load.", _worst_board(lambda load: load.load_p99)
+        "99th percentile of the CPU load.",
+        _worst_board(lambda load: load.load_p99),
+        "", Kind.PLAIN, Needs.MCU, Legs.WHOLE, None,
     ),
-    "cpu_load_max": Measure("Largest CPU load.", _worst_board(lambda load: load.load_max)),
+    "cpu_load_max": Measure(
+        "Largest CPU load.",
+        _worst_board(lambda load: load.load_max),
+        "", Kind.PLAIN, Needs.MCU, Legs.WHOLE, (Section.OCCASIONAL, 7),
+    ),
     "overruns": Measure(
-        "Fraction of ticks over budget.", _worst_board(lambda load: load.overruns / load.ticks)
+        "Fraction of ticks over budget.",
+        _worst_board(lambda load: load.overruns / load.ticks),
+        "", Kind.PLAIN, Needs.MCU, Legs.WHOLE, None,
     ),
-}
-"""Measures of a run with emulated boards. Each is that of the worst board."""
-
-REALTIME_MEASURES = {
-    "missed_share": Measure(
-        "Fraction of all deadlines that were missed. Needs realtime mode, as do the next two.",
-        lambda run: run.realtime["missed_share"] if run.realtime else None,
-    ),
-    "slipped_s": Measure(
-        "Wall time that the plant skipped because it lagged too far.",
-        lambda run: run.realtime["slipped_s"] if run.realtime else None,
-    ),
-    "stale_ticks": Measure(
-        "Ticks in which a board's torque had expired, on the worst board.", _stale_ticks
-    ),
-}
-"""Measures of a realtime run's timing."""
-
-BUS_MEASURES = {
+    # The bus.
     "bus_load": Measure(
         "Share of the time in which the bus was busy. Needs `[bus]`, as do the next three.",
         _of_bus(lambda bus: bus.load),
+        "", Kind.PLAIN, Needs.BUS, Legs.WHOLE, (Section.OCCASIONAL, 6),
     ),
     "bus_delay_max_ms": Measure(
-        "Longest time from queuing a frame to its arrival.", _of_bus(lambda bus: bus.delay_max_ms)
+        "Longest time from queuing a frame to its arrival.",
+        _of_bus(lambda bus: bus.delay_max_ms),
+        "ms", Kind.PLAIN, Needs.BUS, Legs.WHOLE, None,
     ),
     "bus_late": Measure(
         "Fraction of frames that the bus delivered too late for the next tick.",
         _of_bus(lambda bus: bus.late / max(bus.sent, 1)),
+        "", Kind.PLAIN, Needs.BUS, Legs.WHOLE, None,
     ),
     "bus_dropped": Measure(
         "Fraction of frames that the bus dropped.",
         _of_bus(lambda bus: bus.dropped / max(bus.sent, 1)),
+        "", Kind.PLAIN, Needs.BUS, Legs.WHOLE, None,
     ),
-}
-"""Measures of a run with a bus."""
-
-STANCE_MEASURES = {
+    # The timing of a realtime run.
+    "missed_share": Measure(
+        "Fraction of all deadlines that were missed. Needs realtime mode, as do the next two.",
+        lambda run: run.realtime["missed_share"] if run.realtime else None,
+        "", Kind.PLAIN, Needs.REALTIME, Legs.WHOLE, (Section.OCCASIONAL, 8),
+    ),
+    "slipped_s": Measure(
+        "Wall time that the plant skipped because it lagged too far.",
+        lambda run: run.realtime["slipped_s"] if run.realtime else None,
+        "s", Kind.PLAIN, Needs.REALTIME, Legs.WHOLE, None,
+    ),
+    "stale_ticks": Measure(
+        "Ticks in which a board's torque had expired, on the worst board.",
+        _stale_ticks,
+        "", Kind.PLAIN, Needs.REALTIME, Legs.WHOLE, None,
+    ),
+    # A robot with two legs.
     "foot_tilt_deg": Measure(
         "Largest tilt of a foot in any direction. Needs two legs, as do the next three.",
         lambda run: max((foot.tilt_deg for foot in run.feet.values()), default=None),
+        "°", Kind.PLAIN, Needs.TWO_LEGS, Legs.WHOLE, (Section.OCCASIONAL, 4),
     ),
     "foot_shift_cm": Measure(
         "Largest displacement of a sole by sliding, turning or lifting.",
         lambda run: max((foot.shift_cm for foot in run.feet.values()), default=None),
+        "cm", Kind.PLAIN, Needs.TWO_LEGS, Legs.WHOLE, None,
     ),
     "sideways_cm": Measure(
         "Maximum sideways distance of the centre of mass from the middle of the feet.",
         lambda run: sideways_cm(run.trajectory) if run.feet else None,
+        "cm", Kind.PLAIN, Needs.TWO_LEGS, Legs.WHOLE, (Section.OCCASIONAL, 5),
     ),
     "holder_error_deg": Measure(
         "Largest distance of a roll or yaw joint from its reference; 0 if they are rigid.",
         lambda run: holder_error_deg(run.sampled_joints) if run.feet else None,
+        "°", Kind.PLAIN, Needs.TWO_LEGS, Legs.WHOLE, None,
     ),
-}
-"""Measures of a robot with two legs."""
-
-FURTHER_MEASURES = {
+    # Comparisons with a second run.
     "astray_deg": Measure(
-        "RMS of the largest segment angle difference from the same run without faults.", _astray_deg
+        "RMS of the largest segment angle difference from the same run without faults.",
+        _astray_deg,
+        "°", Kind.PLAIN, Needs.SECOND_RUN, Legs.WHOLE, None,
     ),
-}
-"""Measures that need a second run and are computed only on request."""
-
-
-MEASURES = (
-    OUTCOME_MEASURES
-    | RUN_MEASURES
-    | LATENCY_MEASURES
-    | WALL_MEASURES
-    | MCU_MEASURES
-    | BUS_MEASURES
-    | REALTIME_MEASURES
-    | STANCE_MEASURES
-    | FURTHER_MEASURES
-)
-WORSE_LEG: dict[str, Callable[[Iterable[float]], float]] = {
-    **dict.fromkeys(("several_enabled", "none_enabled", "holding", "extrapolating"), max),
-    **dict.fromkeys(("reckoning", "predicting", "isolated", "reconstructing"), max),
-    **{name: max for name in LATENCY_MEASURES | WALL_MEASURES if name != "recovery_ms"},
-    **dict.fromkeys(("epochs", "agreed", "latency_elections", "decision_elections"), min),
-}
-"""The measures that each of two legs has, and the function that selects the worse value."""
-PER_LEG = (*WORSE_LEG, "recovery_ms")
-"""The measures that take a side. Without one, `recovery_ms` covers the repairs of both legs."""
+}  # fmt: skip
+"""The measures, in the order of the manual."""

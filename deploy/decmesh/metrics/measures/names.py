@@ -1,0 +1,114 @@
+"""The names of the measures that a scenario has, and the definition behind each name.
+
+There are three forms: an entry of `MEASURES`, such an entry for one leg (`left_agreed`), and an
+index of a controlled variable (`TS_overshoot_deg`).
+"""
+
+from collections.abc import Iterable
+from functools import partial
+from typing import assert_never
+
+import numpy as np
+
+from decmesh.metrics.measures.record import Kind, Legs, Measure, Needs, Percentile
+from decmesh.metrics.measures.table import MEASURES
+from decmesh.metrics.posture.indices import Indices, split_side, variables_of
+from decmesh.metrics.run_metrics import RunMetrics
+from protocol.robot.biped import SIDES
+from protocol.robot.scenario import Scenario
+
+_LAST_LEG_COLUMNS = ("epochs", "agreed", "recovery_ms")
+"""Released tables have these columns after the others of each leg. A new measure is not added."""
+
+
+def measure_of(name: str) -> Measure:
+    """Return the definition of a measure.
+
+    The indices depend on the scenario, so any other name is taken for one. Its formula raises
+    KeyError if the run lacks it.
+    """
+    side, planar = split_side(name)
+    if (entry := MEASURES.get(planar)) and (side is None or entry.legs is not Legs.WHOLE):
+        return entry
+    meaning, formula = "An index of a controlled variable.", partial(index_value, name)
+    return Measure(meaning, formula, "", Kind.PLAIN, Needs.NOTHING, Legs.MAX, None)
+
+
+def index_value(name: str, run: RunMetrics) -> float | None:
+    """Return an index of a controlled variable by its name as a measure. Raises KeyError."""
+    variable, index = _index_names(run.indices)[name]
+    value: float | None = getattr(run.indices[variable], index)
+    return value
+
+
+def with_side(side: str | None, name: str) -> str:
+    """Return the name of a measure of one leg; the inverse of `split_side`."""
+    return name if side is None else f"{side}_{name}"
+
+
+def covered_by(name: str) -> str | None:
+    """Return the measure that counts the elections behind a percentile that skips some."""
+    kind = measure_of(name).kind
+    if isinstance(kind, Percentile) and kind.series.covered_by:
+        return with_side(split_side(name)[0], kind.series.covered_by)
+    return None
+
+
+def names_needing(needs: Needs) -> list[str]:
+    """Return the entries of `MEASURES` that have a condition, in their order."""
+    return [name for name, entry in MEASURES.items() if entry.needs is needs]
+
+
+def measure_names(scenario: Scenario) -> list[str]:
+    """Return the names of all measures of a scenario's runs."""
+    names = (name for needs in Needs if _provides(scenario, needs) for name in names_needing(needs))
+    return [*names, *_part_names(scenario)]
+
+
+def wall_measure_names(scenario: Scenario) -> list[str]:
+    """Return the names of the further measures of a run whose boards are processes."""
+    names = names_needing(Needs.PROCESSES)
+    return [*names, *(_leg_names(names) if scenario.has_two_legs else ())]
+
+
+def _provides(scenario: Scenario, needs: Needs) -> bool:
+    """Return whether a scenario meets a condition, however it is run."""
+    match needs:
+        case Needs.NOTHING | Needs.SECOND_RUN:
+            return True
+        case Needs.MCU:
+            return bool(scenario.emulated)
+        case Needs.BUS:
+            return scenario.bus is not None
+        case Needs.TWO_LEGS:
+            return scenario.has_two_legs
+        case Needs.REALTIME:
+            return scenario.realtime is not None
+        case Needs.PROCESSES:
+            return False
+        case _:
+            assert_never(needs)
+
+
+def _part_names(scenario: Scenario) -> list[str]:
+    """Return the names of the measures of a scenario's controlled variables and of each leg."""
+    upright_rad = np.zeros((1, len(scenario.boards)))
+    variables = [variable.name for variable in variables_of(scenario, upright_rad)]
+    if not scenario.has_two_legs:
+        return [*_index_names(variables)]
+    sided = variables[len(scenario.holders) :]
+    planar = [split_side(name)[1] for name in sided]
+    in_both = [name for name in planar if planar.count(name) == len(SIDES)]
+    provided = (name for name, entry in MEASURES.items() if _provides(scenario, entry.needs))
+    columns = sorted(provided, key=_LAST_LEG_COLUMNS.__contains__)
+    return [*_index_names([*in_both, *sided]), *_leg_names(columns)]
+
+
+def _leg_names(names: Iterable[str]) -> list[str]:
+    per_leg = [name for name in names if MEASURES[name].legs is not Legs.WHOLE]
+    return [with_side(side, name) for side in SIDES for name in per_leg]
+
+
+def _index_names(variables: Iterable[str]) -> dict[str, tuple[str, str]]:
+    """Return the variable and the index of each measure of some controlled variables."""
+    return {f"{name}_{index}": (name, index) for name in variables for index in Indices._fields}

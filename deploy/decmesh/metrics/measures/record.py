@@ -1,0 +1,153 @@
+"""The properties of a measure.
+
+Other code asks for these properties and keeps no list of names. No field has a default, so an
+incomplete entry in `table` is a type error.
+"""
+
+from collections.abc import Callable
+from enum import Enum, auto
+from typing import Literal, NamedTuple
+
+from decmesh.metrics.network.election_latency import ElectionLatency
+from decmesh.metrics.network.time_to_leader import TimeToLeader
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.recording.epochs import Epochs
+from decmesh.tabular.columns import Flags, Floats
+
+Formula = Callable[[RunMetrics], float | None]
+Rank = Literal["p50", "p99", "max"]
+
+
+class Kind(Enum):
+    """The rule by which requirements treat a measure. `Percentile` is a further one."""
+
+    PLAIN = auto()
+    """The value is taken as it is, and does not grow with the duration."""
+    ENERGY = auto()
+    """In a longer run, a limit rises by the fault-free value of the added time."""
+    COUNT = auto()
+    """It grows with the duration, so a longer run keeps only its lower limits."""
+    END_TIME = auto()
+    """As `COUNT`, but a fall does not cut its measurement short."""
+    FALL = auto()
+    """Whether the body fell. A fall in the follow-up makes a requirement inconclusive."""
+    ELECTION_FRACTION = auto()
+    """After a fault that began too late for any election, the follow-up must meet it too."""
+    RECOVERY = auto()
+    """A time from a repair: 0 without a fault, and undefined if one outlasts the run."""
+    FAILOVER = auto()
+    """A time from the loss of a leader. Without an end, it violates every requirement."""
+
+
+class ElectionData(NamedTuple):
+    """The values of each election of a run."""
+
+    epochs: Epochs
+    latency: ElectionLatency
+    leader: TimeToLeader
+
+
+class Series(NamedTuple):
+    """A quantity that has one value per election, unless the election failed."""
+
+    samples: Callable[[ElectionData], tuple[Floats, Flags]]
+    """Returns the values, and whether each election failed."""
+    failures: str
+    """The failed elections, as a message names them."""
+    covered_by: str | None
+    """The measure that counts the elections that have a value, if there is one."""
+    awaits_leader: bool
+    """Whether a failure is a lower bound, which a leader after the end of the run completes."""
+
+
+class Percentile(NamedTuple):
+    """A percentile over elections. In a requirement, each failed election ranks as infinite."""
+
+    series: Series
+    rank: Rank
+
+
+class Needs(Enum):
+    """The condition under which a run has a measure. Columns are in this order."""
+
+    NOTHING = auto()
+    MCU = auto()
+    BUS = auto()
+    TWO_LEGS = auto()
+    REALTIME = auto()
+    SECOND_RUN = auto()
+    """A simulation of the same scenario without faults, so it is computed only on request."""
+    PROCESSES = auto()
+    """Boards that run as processes."""
+
+
+class Legs(Enum):
+    """The value on a robot with two legs. All but `WHOLE` also have `left_` and `right_` forms."""
+
+    WHOLE = auto()
+    """The formula is applied to the whole robot."""
+    WHOLE_OR_SIDE = auto()
+    """The formula is applied to the whole robot, or to the leg that the name selects."""
+    MAX = auto()
+    """The larger value of the two legs; undefined if it is in either."""
+    MIN = auto()
+    """The smaller value of the two legs; undefined if it is in either."""
+
+
+class Section(Enum):
+    """A group of rows in a comparison of runs."""
+
+    MOTION = auto()
+    """Always shown, and marked after a fall."""
+    ELECTIONS = auto()
+    """Shown if a run has elections."""
+    OCCASIONAL = auto()
+    """Shown only if a run has a value other than 0, or has lost a leader."""
+
+
+class Measure(NamedTuple):
+    """The whole definition of a measure."""
+
+    meaning: str
+    """The description in the manual."""
+    formula: Formula
+    """Returns None where the measure is undefined."""
+    unit: str
+    """The symbol of the unit; empty for a count or a fraction."""
+    kind: Kind | Percentile
+    needs: Needs
+    legs: Legs
+    compared: tuple[Section, int] | None
+    """The section and position of its row in `decmesh report A B`; None if it has no row."""
+
+    @property
+    def is_outcome(self) -> bool:
+        """Whether it describes how the run ended, so that a fall does not cut it short."""
+        return self.kind in (Kind.END_TIME, Kind.FALL)
+
+    @property
+    def is_total(self) -> bool:
+        """Whether it grows with the duration of the run."""
+        return self.kind in (Kind.ENERGY, Kind.COUNT, Kind.END_TIME)
+
+    @property
+    def rates_elections(self) -> bool:
+        """Whether a single further election can make it violate a requirement."""
+        return self.kind is Kind.ELECTION_FRACTION or isinstance(self.kind, Percentile)
+
+    @property
+    def needs_outage(self) -> bool:
+        """Whether it tests nothing in a run whose requested outage never happened."""
+        return self.kind in (Kind.RECOVERY, Kind.FAILOVER)
+
+    @property
+    def can_be_infinite(self) -> bool:
+        """Whether failed elections can make its value in a requirement infinite."""
+        return self.kind is Kind.FAILOVER or isinstance(self.kind, Percentile)
+
+    @property
+    def awaits_leader(self) -> bool:
+        """Whether it can be a lower bound, which a leader after the end of the run completes."""
+        if isinstance(self.kind, Percentile):
+            return self.kind.series.awaits_leader
+        return self.kind is Kind.FAILOVER

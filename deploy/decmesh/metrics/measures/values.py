@@ -1,0 +1,62 @@
+"""The value of a measure in a run, on one leg or two.
+
+With two legs, a measure of the elections, the board states or a controlled variable is that of the
+worse leg, and undefined if it is in either. The prefix `left_` or `right_` selects one leg.
+"""
+
+from collections.abc import Sequence
+from math import isfinite
+
+from decmesh.metrics.measures.names import index_value, measure_of, with_side
+from decmesh.metrics.measures.record import Legs, Measure, Percentile
+from decmesh.metrics.measures.table import MEASURES
+from decmesh.metrics.network.failover import first_open_loss
+from decmesh.metrics.posture.indices import split_side
+from decmesh.metrics.run_metrics import RunMetrics
+
+
+def measure(run: RunMetrics, name: str) -> float | None:
+    """Compute a measure; None if it is undefined or not finite. Raises KeyError if unknown."""
+    legs, planar = legs_of(run, name)
+    if legs:
+        return worse_value(planar, [measure(leg, planar) for leg in legs])
+    value = MEASURES[name].formula(run) if name in MEASURES else index_value(name, run)
+    return value if value is not None and isfinite(value) else None
+
+
+def legs_of(run: RunMetrics, name: str) -> tuple[list[RunMetrics], str]:
+    """Return the legs from which a measure comes, if any, and its name in them."""
+    if not run.legs:
+        return [], name
+    side, planar = split_side(name)
+    rule = measure_of(planar).legs
+    if side is None:
+        return list(run.legs.values()) if rule in (Legs.MAX, Legs.MIN) else [], name
+    if rule is Legs.WHOLE:
+        raise KeyError(name)
+    return [run.legs[side]], planar
+
+
+def worse_value(name: str, values: Sequence[float | None]) -> float | None:
+    """Combine the values of a measure in the legs; None if one is undefined."""
+    defined = [value for value in values if value is not None]
+    if len(defined) < len(values):
+        return None
+    return min(defined) if measure_of(name).legs is Legs.MIN else max(defined)
+
+
+def lower_bounds(run: RunMetrics) -> list[str] | None:
+    """Return the measures that are only lower bounds in this run; None without elections."""
+    if run.legs and run.trajectory.scenario.election.enabled:
+        found = [(side, name) for side, leg in run.legs.items() for name in lower_bounds(leg) or ()]
+        return [*dict.fromkeys(name for _, name in found), *(with_side(*each) for each in found)]
+    if run.leader_summary is None:
+        return None
+    open_ranks = run.leader_summary.time_to_leader_lower_bound or {}
+
+    def is_open(entry: Measure) -> bool:
+        if isinstance(entry.kind, Percentile):
+            return open_ranks.get(entry.kind.rank, False)
+        return first_open_loss(run.failovers) is not None
+
+    return [name for name, entry in MEASURES.items() if entry.awaits_leader and is_open(entry)]
