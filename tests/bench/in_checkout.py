@@ -186,7 +186,8 @@ def _stress_sample(name: str, engine: str, count: str) -> dict[str, float]:
     arguments = [[faults.Plan(length="follow-up")], *([] if has_folders else [()])]
     (plan_runner._fault_free["follow-up"],) = plan_runner._run(*arguments)
     targets = faults.outage_targets(subject.scenario)
-    targets += faults.motor_targets(subject.scenario, "motor-off")
+    further = faults.further_targets(subject.scenario, subject.longest_ticks)
+    targets += [target for target in further if target.kind == "motor-off"]
     plans = []
     for target in random.choices(targets, k=int(count)):
         span = times.quantile(random.random()), random.choice([10, 100, 1000])

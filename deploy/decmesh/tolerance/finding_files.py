@@ -6,7 +6,8 @@ from decmesh.studies.fall_rate import clopper_pearson
 from decmesh.tolerance.finding_folder import FindingFolder
 from decmesh.tolerance.plans.claims import Claim
 from decmesh.tolerance.plans.fault_tables import describe_plan
-from decmesh.tolerance.plans.faults import BURST_S, Fault, Plan, seconds
+from decmesh.tolerance.plans.faults import Fault, Plan, seconds
+from decmesh.tolerance.plans.kinds import BURST_S
 from decmesh.tolerance.plans.options import StressOptions
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.claim_search import ClaimTest
@@ -95,7 +96,9 @@ class Findings:
             return row
         plan = Plan((fault,))
         name = f"{target.kind}-{target.name.replace('.', '-')}"
-        finding = self.save("cut-all" if target.kind == "cut-all" else name, plan, outcomes[plan])
+        finding = self.save(
+            target.kind if target.traits.has_one_target else name, plan, outcomes[plan]
+        )
         return row._replace(
             fails_at_s=seconds(fault.ticks, tick_s),
             start_s=seconds(fault.start_tick, tick_s),

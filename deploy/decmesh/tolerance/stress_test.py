@@ -17,15 +17,15 @@ from decmesh.tolerance.execution import Execution
 from decmesh.tolerance.finding_folder import FindingFolder
 from decmesh.tolerance.plans.fault_tables import shortens_bursts
 from decmesh.tolerance.plans.faults import (
-    BASIC_KINDS,
     Plan,
     further_targets,
-    link_targets,
+    has_links,
     outage_targets,
     push_target,
     push_ticks,
     seconds,
 )
+from decmesh.tolerance.plans.kinds import FAULT_KINDS
 from decmesh.tolerance.plans.options import (
     BASELINE_RUNS,
     EARLY_SHARE,
@@ -33,7 +33,7 @@ from decmesh.tolerance.plans.options import (
     StressOptions,
     divide_runs,
 )
-from decmesh.tolerance.plans.plan_space import PlanSpace, Push
+from decmesh.tolerance.plans.plan_space import LINK_KINDS, PlanSpace, Push
 from decmesh.tolerance.plans.row_selection import selected_rows
 from decmesh.tolerance.plans.start_times import EARLY_RUNS, EARLY_S, StartTimes
 from decmesh.tolerance.plans.subject import Subject
@@ -93,17 +93,16 @@ class StressTest:
         check_in_process(scenario)
         rows = outage_targets(scenario) + further_targets(scenario, self.subject.longest_ticks)
         self._row_count, selected = len(rows), selected_rows(rows, options.rows)
-        self._targets = [target for target in selected if target.kind in BASIC_KINDS]
-        self._further = [target for target in selected if target.kind not in BASIC_KINDS]
-        has_links = bool(link_targets(scenario, "cut"))
-        if options.only in ("loss", "bursts") and not has_links:
+        self._targets = [target for target in selected if target.traits.is_basic]
+        self._further = [target for target in selected if not target.traits.is_basic]
+        if options.only in ("loss", "bursts") and not has_links(scenario):
             raise ScenarioError(f"--only {options.only}: this robot has no links; remove --only")
         self._claims = self._claim_tests()
         if options.claims:
             wanted = BASELINE_RUNS + runs_to_confirm(self._claims)
             self.shares = Shares(max(options.runs or wanted, BASELINE_RUNS))
         else:
-            rates = len(RATES) * has_links
+            rates = len(RATES) * has_links(scenario)
             self.shares = divide_runs(
                 options, len(self._targets), rates, len(self._further), legs=len(scenario.legs)
             )
@@ -320,7 +319,8 @@ class StressTest:
             yield from plan_types(plan for test in self._claims for plan in test.required)
         elif options.combines:
             if options.fault_count:
-                yield from (*target_types(self._targets), (LINKS, "loss"), (LINKS, "delay"))
+                yield from target_types(self._targets)
+                yield from ((LINKS, FAULT_KINDS[kind].listed_as) for kind in LINK_KINDS)
         else:
             if options.part in (None, "table"):
                 yield from target_types([*self._targets, *self._further])

@@ -95,7 +95,7 @@ def test_a_trial_and_an_event_agree(name, settings, kinds, tmp_path, monkeypatch
     monkeypatch.setattr(durations, "DOUBLINGS", 0)  # A trial has only the first stage.
     if PLANS == 1:
         shorten_follow_ups(monkeypatch)
-    claims = [parse_claim(f"{kind}={SCALES[KINDS[kind]].example}") for kind in kinds]
+    claims = [parse_claim(f"{kind}={SCALES[KINDS[kind].unit].example}") for kind in kinds]
     with running(tmp_path, name, ["run.duration_s=0.6", *settings], claims) as (subject, runner):
         spaces = [claim_space(claim, subject) for claim in claims]
         plans = [plan for each in spaces for plan in Random(0).sample(each.required(), PLANS)]

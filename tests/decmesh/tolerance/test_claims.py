@@ -112,10 +112,12 @@ def test_a_weak_motor_is_accepted_for_real_limits_and_an_empty_socket(name, sett
 def test_the_kinds_give_valid_scenarios_and_leave_no_fault_type_untested(legs):
     settings = "run.duration_s=0.03", "board.*.servo.torque_limit_nm=200", f"body.legs={legs}"
     subject, plans = subject_of(*settings), []
-    for kind, unit in KINDS.items():
+    for kind, traits in KINDS.items():
         if legs == 1 and kind.startswith("roll"):
             continue
-        required = claim_space(parse_claim(f"{kind}={SCALES[unit].example}"), subject).required()
+        required = claim_space(
+            parse_claim(f"{kind}={SCALES[traits.unit].example}"), subject
+        ).required()
         plans += required
         for plan in required[:3]:
             assert subject.scenario_of(plan).digest != subject.scenario.digest

@@ -9,9 +9,16 @@ from typing import Literal, NamedTuple
 from decmesh.failure import FailedError
 from decmesh.scenario.messages.pasted_text import plain_syntax
 from decmesh.scenario.settings import hint
+from decmesh.tolerance.plans.kinds import (
+    FAULT_KINDS,
+    IMPAIRMENT_KINDS,
+    FaultTraits,
+    ImpairmentTraits,
+)
 from protocol.process.durations import seconds
 from protocol.process.exit_codes import ExitCode
 from protocol.process.shares import fraction
+from protocol.robot.sensors import FAULTS, OK, SENSORS, SHIFTS, FaultKind, SensorName
 
 Unit = Literal[
     "duration", "time", "probability", "share", "force",
@@ -65,24 +72,90 @@ SCALES: dict[Unit, Scale] = {
     "speed": Scale(_units({"mm/s": 1e-3, "cm/s": 0.01, "m/s": 1.0}), "1mm/s", 0.3, "30cm/s"),
     "force": Scale(_units({"N": 1.0, "kN": 1e3}), "30N", 10_000.0, "10kN"),
 }
-SENSOR_TYPES = ("off", "stuck", "garbage", "slow", "delayed", "intermittent")
-KINDS: dict[str, Unit] = {
-    **dict.fromkeys(("cut", "one-way", "cut-all", "flap", "unplug"), "duration"),
-    **dict.fromkeys(("loss", "bursts", "duplicate", "reorder", "corrupt"), "probability"),
-    **dict.fromkeys(("delay", "jitter"), "time"),
-    **dict.fromkeys(("motor", "motor-off", "motor-stuck", "motor-jammed"), "duration"),
-    "motor-weak": "share",
-    **dict.fromkeys(("sensor", "encoder", "gyroscope", "imu", "roll"), "duration"),
-    **dict.fromkeys((f"sensor-{fault}" for fault in SENSOR_TYPES), "duration"),
-    **dict.fromkeys(("sensor-offset", "encoder-offset", "imu-offset", "roll-offset"), "angle"),
-    **dict.fromkeys(("sensor-drift", "encoder-drift", "imu-drift", "gyroscope-offset"), "rate"),
-    "roll-drift": "rate",
-    "gyroscope-drift": "acceleration",
-    "torque-offset": "torque",
-    "torque-drift": "torque rate",
-    "foot-offset": "length",
-    "foot-drift": "speed",
-    "push": "force",
+
+
+class ClaimTraits(NamedTuple):
+    """One kind of claim: the unit of its limit, and the faults that it covers."""
+
+    unit: Unit
+    faults: tuple[str, ...]
+    """Keys of `FAULT_KINDS`; empty for an impairment."""
+    impairment: str | None
+    """A key of `IMPAIRMENT_KINDS`."""
+    sensors: tuple[SensorName, ...]
+    """The sensors that its faults hit."""
+    sensor_fault: FaultKind | None
+    """Their one fault type, whether or not a board can detect it; None for those of the table."""
+
+    @property
+    def fault_traits(self) -> list[FaultTraits]:
+        """The properties of its faults."""
+        return [FAULT_KINDS[kind] for kind in self.faults]
+
+    @property
+    def impairment_traits(self) -> ImpairmentTraits | None:
+        """The properties of its impairment."""
+        return IMPAIRMENT_KINDS[self.impairment] if self.impairment else None
+
+
+def _timed(unit: Unit, *faults: str) -> ClaimTraits:
+    return ClaimTraits(unit, faults, None, (), None)
+
+
+def _impaired(unit: Unit, impairment: str) -> ClaimTraits:
+    return ClaimTraits(unit, (), impairment, (), None)
+
+
+def _sensor_outage(sensors: tuple[SensorName, ...], fault: FaultKind | None) -> ClaimTraits:
+    return ClaimTraits("duration", ("sensor",), None, sensors, fault)
+
+
+def _shifted(unit: Unit, fault: str, *sensors: SensorName) -> ClaimTraits:
+    """The sensors of one claim must have the unit of its limit."""
+    return ClaimTraits(unit, (fault,), None, sensors, None)
+
+
+_OUTAGE_SENSORS: tuple[SensorName, ...] = ("encoder", "gyroscope", "imu", "roll")
+KINDS = {
+    "cut": _timed("duration", "cut", "one-way"),
+    "one-way": _timed("duration", "one-way"),
+    "cut-all": _timed("duration", "cut-all"),
+    "flap": _timed("duration", "flap"),
+    "unplug": _timed("duration", "unplug"),
+    "loss": _impaired("probability", "loss"),
+    "bursts": _impaired("probability", "bursts"),
+    "duplicate": _impaired("probability", "duplicate"),
+    "reorder": _impaired("probability", "reorder"),
+    "corrupt": _impaired("probability", "corrupt"),
+    "delay": _timed("time", "delay"),
+    "jitter": _impaired("time", "jitter"),
+    "motor": _timed("duration", "motor-off", "motor-stuck"),
+    "motor-off": _timed("duration", "motor-off"),
+    "motor-stuck": _timed("duration", "motor-stuck"),
+    "motor-jammed": _timed("duration", "motor-jammed"),
+    "motor-weak": _timed("share", "motor-weak"),
+    "sensor": _sensor_outage(SENSORS, None),
+    **{sensor: _sensor_outage((sensor,), None) for sensor in _OUTAGE_SENSORS},
+    **{
+        f"sensor-{fault}": _sensor_outage(SENSORS, fault)
+        for fault in FAULTS
+        if fault not in (OK, *SHIFTS)
+    },
+    "sensor-offset": _shifted("angle", "offset", "encoder", "imu", "roll"),
+    "encoder-offset": _shifted("angle", "offset", "encoder"),
+    "imu-offset": _shifted("angle", "offset", "imu"),
+    "roll-offset": _shifted("angle", "offset", "roll"),
+    "sensor-drift": _shifted("rate", "drift", "encoder", "imu", "roll"),
+    "encoder-drift": _shifted("rate", "drift", "encoder"),
+    "imu-drift": _shifted("rate", "drift", "imu"),
+    "gyroscope-offset": _shifted("rate", "offset", "gyroscope"),
+    "roll-drift": _shifted("rate", "drift", "roll"),
+    "gyroscope-drift": _shifted("acceleration", "drift", "gyroscope"),
+    "torque-offset": _shifted("torque", "offset", "torque"),
+    "torque-drift": _shifted("torque rate", "drift", "torque"),
+    "foot-offset": _shifted("length", "offset", "foot"),
+    "foot-drift": _shifted("speed", "drift", "foot"),
+    "push": _timed("force", "push"),
 }
 ALIASES = {
     "burst": "bursts",
@@ -105,9 +178,14 @@ class Claim(NamedTuple):
     """The claim as the user wrote it."""
 
     @property
+    def traits(self) -> ClaimTraits:
+        """The properties of the kind."""
+        return KINDS[self.kind]
+
+    @property
     def unit(self) -> Unit:
         """The meaning of the limit."""
-        return KINDS[self.kind]
+        return self.traits.unit
 
 
 def parse_claim(text: str) -> Claim:
@@ -117,13 +195,13 @@ def parse_claim(text: str) -> Claim:
         raise invalid_claim(text, "expected KIND=LIMIT, e.g. cut=100ms or loss=20%")
     if (kind := ALIASES.get(name, name)) not in KINDS:
         raise invalid_claim(text, f"unknown kind of fault {name!r}; {_kind_hint(name)}")
-    scale = SCALES[KINDS[kind]]
+    scale = SCALES[KINDS[kind].unit]
     try:
         value = float(f"{scale.parse(limit):.12g}")
     except ValueError as error:
         problem = f"invalid limit {limit!r}; expected e.g. {name}={scale.example}"
         raise invalid_claim(text, problem) from error
-    if KINDS[kind] == "share":
+    if KINDS[kind].unit == "share":
         valid, allowed = 0.0 <= value < 1.0, "from 0% to less than 100%"
     else:
         valid, allowed = 0.0 < value <= scale.highest, f"above 0 and up to {scale.highest_text}"
@@ -134,7 +212,7 @@ def parse_claim(text: str) -> Claim:
 
 
 def _kind_hint(name: str) -> str:
-    if name in ("off", "stuck"):
+    if {f"motor-{name}", f"sensor-{name}"} <= KINDS.keys():
         return f"choose motor-{name} or sensor-{name}"
     return hint(name, list(KINDS))
 

@@ -8,10 +8,11 @@ from collections.abc import Iterator
 from typing import Any, assert_never, cast
 
 from decmesh.scenario.schema.fault_amount import amount_of
-from decmesh.tolerance.plans.faults import ALL_LINKS, BURST_S, Fault, Impairment, Plan, seconds
+from decmesh.tolerance.plans.faults import ALL_LINKS, Fault, Impairment, Plan, Target, seconds
+from decmesh.tolerance.plans.kinds import BURST_S, LINK
 from protocol.robot.link_traces import LinkTraces
 from protocol.robot.scenario import Scenario
-from protocol.robot.sensors import SHIFTS, FaultKind, SensorName
+from protocol.robot.sensors import FaultKind, SensorName
 
 Table = dict[str, Any]
 DIRECTIONS = {
@@ -35,16 +36,24 @@ def link_tables(plan: Plan, tick_s: float) -> list[Table]:
 
 
 def _parameters(impairment: Impairment, tick_s: float) -> Table:
-    kind, level = impairment
-    if kind == "jitter":
-        return {"jitter_ms": seconds(1e3 * level, tick_s)}
-    if kind != "bursts":
-        return {kind: level}
+    traits, level = impairment.traits, impairment.level
+    match traits.level:
+        case "probability":
+            return {traits.key: level}
+        case "ticks":
+            return {traits.key: seconds(1e3 * level, tick_s)}
+        case "burst rate":
+            return {**_burst_transitions(level, tick_s), traits.key: 1.0}
+        case _:
+            assert_never(traits.level)
+
+
+def _burst_transitions(level: float, tick_s: float) -> Table:
     # The share of lost frames is start / (start + end). A rate that would need pauses of less than
     # one tick between its bursts gets longer bursts.
     end = min(tick_s / BURST_S, 1.0, (1.0 - level) / level)
     start = end * level / (1.0 - level) if end else 1.0
-    return {"burst_start": _rounded(start), "burst_end": _rounded(end), "burst_loss": 1.0}
+    return {"burst_start": _rounded(start), "burst_end": _rounded(end)}
 
 
 def shortens_bursts(scenario: Scenario) -> bool:
@@ -66,35 +75,49 @@ def event_tables(fault: Fault, tick_s: float) -> Iterator[Table]:
             "at_s": seconds(start_tick, tick_s),
             **_action(fault, tick_s),
             **({} if fault.lasting else {"duration_s": seconds(end_tick - start_tick, tick_s)}),
-            **({} if fault.target.kind in ("unplug", "push") else {"protected": True}),
+            **({"protected": True} if fault.target.traits.part.is_protected else {}),
         }
 
 
 def _action(fault: Fault, tick_s: float) -> Table:
-    kind, name = fault.target.kind, fault.target.name
-    joint, _, sensor = name.rpartition(".")
-    action: Table
-    match kind:
-        case "cut" | "cut-all" | "flap":
-            action = {"do": "cut", "link": name}
-        case "one-way":
-            action = {"do": "cut", "link": name, "one_way": True}
-        case "unplug":
-            action = {"do": "unplug", "joint": name}
-        case "sensor" | "offset" | "drift":
-            action = {"do": "sensor", "joint": joint, "sensor": sensor, **_sensor_keys(fault)}
-        case "motor-off" | "motor-stuck" | "motor-jammed" | "motor-weak":
-            share = {"share": fault.amount} if kind == "motor-weak" else {}
-            action = {"do": "motor", "joint": name, "fault": kind.removeprefix("motor-"), **share}
-        case "loss":
-            action = {"do": "faults", "link": name, "loss": fault.amount}
-        case "delay":
-            action = {"do": "faults", "link": name, "delay_ms": seconds(1e3 * fault.amount, tick_s)}
-        case "push":
-            action = {"do": "push", "segment": name, **_push_keys(fault)}
+    event = fault.target.traits.event
+    # `do` is set first for the order of the keys in a finding's file.
+    return {"do": event["do"], **_target_keys(fault.target), **event, **_value_keys(fault, tick_s)}
+
+
+def _target_keys(target: Target) -> Table:
+    match part := target.traits.part.name:
+        case "link" | "segment":
+            return {part: target.name}
+        case "board" | "motor":
+            return {"joint": target.name}
+        case "sensor":
+            joint, _, sensor = target.name.rpartition(".")
+            return {"joint": joint, "sensor": sensor}
         case _:
-            assert_never(kind)
-    return action
+            assert_never(part)
+
+
+def _value_keys(fault: Fault, tick_s: float) -> Table:
+    keys: Table
+    match value := fault.target.traits.value:
+        case "none" | "period":
+            keys = {}
+        case "fault type":
+            keys = {"fault": fault.value}
+        case "probability":
+            keys = {"loss": fault.amount}
+        case "delay":
+            keys = {"delay_ms": seconds(1e3 * fault.amount, tick_s)}
+        case "shift":
+            keys = {_size_key(fault): fault.amount}
+        case "share":
+            keys = {"share": fault.amount}
+        case "force":
+            keys = _push_keys(fault)
+        case _:
+            assert_never(value)
+    return keys
 
 
 def _push_keys(fault: Fault) -> Table:
@@ -106,16 +129,10 @@ def _push_keys(fault: Fault) -> Table:
     return {"force_n": abs(fault.amount), "direction_deg": float(direction_deg)}
 
 
-def _sensor_keys(fault: Fault) -> Table:
-    if fault.target.kind == "sensor":
-        return {"fault": fault.value}
-    return {"fault": fault.target.kind, _size_key(fault): fault.amount}
-
-
 def _size_key(fault: Fault) -> str:
     """Return the key of an offset's or a drift's size, e.g. `offset_deg`."""
     sensor = cast("SensorName", fault.target.name.rpartition(".")[2])
-    amount = amount_of(cast("FaultKind", fault.target.kind), sensor)
+    amount = amount_of(cast("FaultKind", fault.target.traits.event["fault"]), sensor)
     assert amount is not None
     return amount.key
 
@@ -129,17 +146,10 @@ def describe_plan(plan: Plan, tick_s: float) -> list[str]:
 
 
 def _impairment(impairment: Impairment, tick_s: float) -> str:
-    kind, level = impairment
-    if kind == "jitter":
-        return f"{_milliseconds(level, tick_s)} jitter"
-    nouns = {
-        "loss": "loss",
-        "bursts": f"loss in bursts of {1e3 * BURST_S:.9g} ms",
-        "duplicate": "duplication",
-        "reorder": "reordering",
-        "corrupt": "corruption",
-    }
-    return f"{100 * level:.9g} % {nouns[kind]}"
+    traits, level = impairment.traits, impairment.level
+    return (
+        f"{_milliseconds(level, tick_s) if traits.is_in_ticks else _percent(level)} {traits.noun}"
+    )
 
 
 def describe(fault: Fault, tick_s: float) -> str:
@@ -149,26 +159,35 @@ def describe(fault: Fault, tick_s: float) -> str:
 
 
 def _subject(fault: Fault, tick_s: float) -> str:
-    kind, name, amount = fault.target.kind, fault.target.name, fault.amount
-    name = "all links" if name == ALL_LINKS and kind in ("cut-all", "delay") else name
-    if kind in SHIFTS:
-        unit = _size_key(fault).removeprefix(f"{kind}_").replace("_", "/").replace("nm", "Nm")
-        return f"{amount:.9g} {unit} {kind} of {name}"
-    if fault.target.direction_deg is not None:
-        return (
-            f"{abs(amount):.9g} N push {DIRECTIONS[_push_keys(fault)['direction_deg']]} on {name}"
-        )
-    subjects = {
-        "cut-all": f"cut {name}",
-        "one-way": f"cut {name} one way",
-        "flap": f"{name} flaps every {_milliseconds(amount, tick_s)}",
-        "sensor": f"{name} {fault.value}",
-        "motor-weak": f"{name} motor at {100 * amount:.9g} % of its torque limit",
-        "loss": f"{100 * amount:.9g} % loss on {name}",
-        "delay": f"{_milliseconds(amount, tick_s)} delay on {name}",
-        "push": f"{amount:.9g} N push on {name}",
-    }
-    return subjects.get(kind, f"{kind} {name}")
+    target = fault.target
+    is_all_links = target.traits.part is LINK and target.name == ALL_LINKS
+    direction_deg = _value_keys(fault, tick_s).get("direction_deg")
+    return target.traits.description.format(
+        name="all links" if is_all_links else target.name,
+        value=_value_text(fault, tick_s),
+        direction="" if direction_deg is None else f" {DIRECTIONS[direction_deg]}",
+    )
+
+
+def _value_text(fault: Fault, tick_s: float) -> str:
+    match value := fault.target.traits.value:
+        case "none" | "fault type":
+            return str(fault.value or "")
+        case "period" | "delay":
+            return _milliseconds(fault.amount, tick_s)
+        case "probability" | "share":
+            return _percent(fault.amount)
+        case "shift":
+            unit = _size_key(fault).partition("_")[2].replace("_", "/").replace("nm", "Nm")
+            return f"{fault.amount:.9g} {unit}"
+        case "force":
+            return f"{_push_keys(fault)['force_n']:.9g} N"
+        case _:
+            assert_never(value)
+
+
+def _percent(share: float) -> str:
+    return f"{100 * share:.9g} %"
 
 
 def _milliseconds(ticks: float, tick_s: float) -> str:

@@ -1,25 +1,23 @@
 """The faults that a search can add to a scenario, and the parts of a robot that they can hit."""
 
-from collections.abc import Container
-from typing import Literal, NamedTuple, assert_never
+from collections.abc import Container, Iterator
+from typing import NamedTuple, assert_never
 
 from decmesh.metrics.judging.durations import Length
+from decmesh.tolerance.plans.kinds import (
+    FAULT_KINDS,
+    IMPAIRMENT_KINDS,
+    FaultTraits,
+    ImpairmentTraits,
+)
+from decmesh.tolerance.plans.presence import presence_change
 from protocol.robot.biped import SEGMENTS
-from protocol.robot.modules import Attach
 from protocol.robot.scenario import BoardSettings, Scenario
-from protocol.robot.sensors import FaultKind, SensorName
+from protocol.robot.sensors import SENSORS, FaultKind, SensorName
 
-Kind = Literal[
-    "cut", "one-way", "cut-all", "flap", "loss", "delay",
-    "unplug", "sensor", "offset", "drift", "push",
-    "motor-off", "motor-stuck", "motor-jammed", "motor-weak",
-]  # fmt: skip
-ImpairmentKind = Literal["loss", "bursts", "jitter", "duplicate", "reorder", "corrupt"]
-BASIC_KINDS = ("cut", "one-way", "unplug", "sensor")
-"""The rows that have priority in the budget, and that `--strict` judges. Do not add to them."""
 ALL_LINKS = "all"
-BURST_S, PUSH_S = 0.03, 0.1
-"""The mean duration of a burst of loss, and the duration of a push."""
+PUSH_S = 0.1
+"""The duration of a push."""
 FLAP_PERIODS_S = (0.1, 0.02, 0.05, 0.2)
 """A flapping link is cut for the first half of each period."""
 PUSH_AXES_DEG = (0, 90, 45, -45)
@@ -29,7 +27,8 @@ PUSH_AXES_DEG = (0, 90, 45, -45)
 class Target(NamedTuple):
     """A kind of fault and the part that it hits."""
 
-    kind: Kind
+    kind: str
+    """A key of `FAULT_KINDS`."""
     name: str
     """A link (`knee-hip`, sender first), a joint, a sensor (`hip.imu`) or a segment."""
     boards: tuple[int, ...] = ()
@@ -40,6 +39,11 @@ class Target(NamedTuple):
     """For a flapping link, the periods to test in the same way, in ticks."""
     direction_deg: int | None = None
     """For a push on two legs, the direction of a positive force."""
+
+    @property
+    def traits(self) -> FaultTraits:
+        """The properties of the kind."""
+        return FAULT_KINDS[self.kind]
 
     @property
     def label(self) -> str:
@@ -66,7 +70,7 @@ class Fault(NamedTuple):
     @property
     def spans(self) -> list[tuple[int, int]]:
         """The first tick and the end of each event. Only a flapping link has several."""
-        if self.target.kind != "flap":
+        if not self.target.traits.repeats:
             return [(self.start_tick, self.end_tick)]
         period = int(self.amount)
         starts = range(self.start_tick, self.end_tick, period)
@@ -81,9 +85,15 @@ class Fault(NamedTuple):
 class Impairment(NamedTuple):
     """A random fault of every link, for the whole run."""
 
-    kind: ImpairmentKind
+    kind: str
+    """A key of `IMPAIRMENT_KINDS`."""
     level: float
     """The share of frames that it affects, or the jitter in ticks."""
+
+    @property
+    def traits(self) -> ImpairmentTraits:
+        """The properties of the kind."""
+        return IMPAIRMENT_KINDS[self.kind]
 
 
 class Plan(NamedTuple):
@@ -127,32 +137,23 @@ class Plan(NamedTuple):
 
 def row_label(kind: str, name: str) -> str:
     """Name a row of the tolerance table."""
-    return "cut all links" if kind == "cut-all" else f"{kind} {name}"
+    traits = FAULT_KINDS[kind]
+    return (
+        traits.description.format(name="all links") if traits.has_one_target else f"{kind} {name}"
+    )
 
 
 def used_boards(scenario: Scenario) -> list[int]:
     """List the boards of a run. A socket counts if a module is scheduled for it."""
-    modules = {
-        event.command.board for event in scenario.events if isinstance(event.command, Attach)
-    }
+    changes = (presence_change(event.command) for event in scenario.events)
+    modules = {change.board for change in changes if change and change.is_module}
     return sorted({*scenario.built_in, *modules})
 
 
 def outage_targets(scenario: Scenario) -> list[Target]:
     """List the basic rows of the tolerance table."""
-    joints, boards = scenario.joints, used_boards(scenario)
-    arcs = [(a, b) for a in boards for b in scenario.adjacency[a] if b in boards]
-    return [
-        *link_targets(scenario, "cut"),
-        *(Target("one-way", f"{joints[a]}-{joints[b]}", (a, b)) for a, b in arcs),
-        *(Target("unplug", joints[board], (board,)) for board in boards),
-        *(
-            Target("sensor", f"{joints[board]}.{sensor}", (board,), faults)
-            for board in boards
-            for sensor in scenario.sensor_names(board)
-            if (faults := searched_faults(scenario.boards[board], sensor))
-        ),
-    ]
+    kinds = (kind for kind, traits in FAULT_KINDS.items() if traits.is_basic)
+    return [target for kind in kinds for target in targets_of(kind, scenario)]
 
 
 def further_targets(scenario: Scenario, longest_ticks: int) -> list[Target]:
@@ -160,47 +161,78 @@ def further_targets(scenario: Scenario, longest_ticks: int) -> list[Target]:
     periods = dict.fromkeys(period_ticks(each, scenario.run.tick_s) for each in FLAP_PERIODS_S)
     fitting = tuple(period for period in periods if period < longest_ticks)
     return [
-        *motor_targets(scenario, "motor-off"),
-        *motor_targets(scenario, "motor-stuck"),
-        *all_links_target(scenario),
-        *(link._replace(periods=fitting) for link in link_targets(scenario, "flap") if fitting),
+        target._replace(periods=fitting) if traits.repeats else target
+        for kind, traits in FAULT_KINDS.items()
+        if traits.row == "further" and (fitting or not traits.repeats)
+        for target in targets_of(kind, scenario)
     ]
+
+
+def targets_of(
+    kind: str,
+    scenario: Scenario,
+    sensors: Container[SensorName] = SENSORS,
+    sensor_fault: FaultKind | None = None,
+) -> list[Target]:
+    """List the parts of a robot that a kind of fault can hit.
+
+    A fault of sensors hits only these `sensors`. A `sensor_fault` replaces their `searched_faults`.
+    """
+    match part := FAULT_KINDS[kind].part.name:
+        case "link":
+            return _link_targets(kind, scenario)
+        case "board" | "motor":
+            return [Target(kind, scenario.joints[each], (each,)) for each in used_boards(scenario)]
+        case "sensor":
+            return list(_sensor_targets(kind, scenario, sensors, sensor_fault))
+        case "segment":
+            return push_targets(push_target(scenario)._replace(kind=kind))
+        case _:
+            assert_never(part)
+
+
+def has_links(scenario: Scenario) -> bool:
+    """Return whether any two boards of a run are connected."""
+    return bool(_arcs(scenario))
+
+
+def _arcs(scenario: Scenario) -> list[tuple[int, int]]:
+    boards = used_boards(scenario)
+    return [(a, b) for a in boards for b in scenario.adjacency[a] if b in boards]
+
+
+def _link_targets(kind: str, scenario: Scenario) -> list[Target]:
+    joints = scenario.joints
+    directions = [Target(kind, f"{joints[a]}-{joints[b]}", (a, b)) for a, b in _arcs(scenario)]
+    links = [target for target in directions if target.boards[0] < target.boards[1]]
+    match scope := FAULT_KINDS[kind].scope:
+        case "each":
+            return links
+        case "each direction":
+            return directions
+        case "all":
+            return [Target(kind, ALL_LINKS)] if links else []
+        case "each and all":
+            return [*links, Target(kind, ALL_LINKS)] if len(links) > 1 else links
+        case _:
+            assert_never(scope)
+
+
+def _sensor_targets(
+    kind: str, scenario: Scenario, sensors: Container[SensorName], fault: FaultKind | None
+) -> Iterator[Target]:
+    for board in used_boards(scenario):
+        for sensor in filter(sensors.__contains__, scenario.sensor_names(board)):
+            target = Target(kind, f"{scenario.joints[board]}.{sensor}", (board,))
+            if target.traits.value != "fault type":
+                yield target
+            elif faults := (fault,) if fault else searched_faults(scenario.boards[board], sensor):
+                yield target._replace(sensor_faults=faults)
 
 
 def period_ticks(period_s: float, tick_s: float) -> int:
     """Return the period of a flapping link in ticks."""
     return max(round(period_s / tick_s), 2)
-
-
-def link_targets(scenario: Scenario, kind: Kind) -> list[Target]:
-    """List each link once."""
-    joints, boards = scenario.joints, used_boards(scenario)
-    return [
-        Target(kind, f"{joints[a]}-{joints[b]}", (a, b))
-        for a in boards
-        for b in scenario.adjacency[a]
-        if a < b and b in boards
-    ]
-
-
-def all_links_target(scenario: Scenario) -> list[Target]:
-    """Return the target that cuts all links at once, if the robot has links."""
-    return [Target("cut-all", ALL_LINKS)] if link_targets(scenario, "cut") else []
-
-
-def motor_targets(scenario: Scenario, kind: Kind) -> list[Target]:
-    """List the motors."""
-    return [Target(kind, scenario.joints[board], (board,)) for board in used_boards(scenario)]
-
-
-def sensor_targets(scenario: Scenario, kind: Kind, sensors: Container[str]) -> list[Target]:
-    """List these sensors of every board."""
-    return [
-        Target(kind, f"{scenario.joints[board]}.{sensor}", (board,))
-        for board in used_boards(scenario)
-        for sensor in scenario.sensor_names(board)
-        if sensor in sensors
-    ]
 
 
 def searched_faults(board: BoardSettings, sensor: SensorName) -> tuple[FaultKind, ...]:

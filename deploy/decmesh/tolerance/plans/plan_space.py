@@ -1,14 +1,16 @@
 """Random combinations of faults with a push, and small changes to them."""
 
 from random import Random
-from typing import NamedTuple
+from typing import NamedTuple, assert_never
 
-from decmesh.tolerance.plans.faults import Fault, Kind, Plan, Target, push_targets
+from decmesh.tolerance.plans.faults import Fault, Plan, Target, push_targets
 from decmesh.tolerance.plans.start_times import StartTimes
 from protocol.robot.events import DELAY_TICKS_MAX
 
 LOSS_MIN, LOSS_MAX = 0.5, 0.95
 """The loss probability of a burst."""
+LINK_KINDS = ("loss", "delay")
+"""The kinds that combinations have besides those of their targets."""
 
 
 class Push(NamedTuple):
@@ -32,12 +34,12 @@ class PlanSpace:
         push: Push | None,
     ) -> None:
         """Combine the `targets` of the tolerance table with loss bursts and delays on its links."""
-        self._targets: dict[Kind, list[Target]] = {}
+        self._targets: dict[str, list[Target]] = {}
         for target in targets:
             self._targets.setdefault(target.kind, []).append(target)
         if links := self._targets.get("cut"):
-            self._targets["loss"] = [link._replace(kind="loss") for link in links]
-            self._targets["delay"] = [link._replace(kind="delay") for link in links]
+            for kind in LINK_KINDS:
+                self._targets[kind] = [link._replace(kind=kind) for link in links]
         self._times = times
         self._faults = faults
         self._longest_ticks = longest_ticks
@@ -69,7 +71,7 @@ class PlanSpace:
             faults = [fault._replace(start_tick=fault.start_tick + shift) for fault in faults]
         elif change == "event time":
             faults[index] = fault._replace(start_tick=self._near(random, fault.start_tick))
-        elif fault.target.kind == "push":
+        elif fault.target.traits.is_force:
             assert isinstance(fault.value, float)
             faults[index] = _turned(fault._replace(value=-fault.value), random)
         else:
@@ -84,15 +86,23 @@ class PlanSpace:
         target = random.choice(self._targets[random.choice(list(self._targets))])
         ticks = self._longest_ticks if extreme else random.randint(1, self._longest_ticks)
         fault = Fault(target, start_tick, ticks)
-        if target.kind == "sensor":
-            return fault._replace(value=random.choice(target.sensor_faults))
-        if target.kind == "loss":
-            loss = LOSS_MAX if extreme else random.uniform(LOSS_MIN, LOSS_MAX)
-            return fault._replace(value=round(loss, 2))
-        if target.kind == "delay":
-            delay_ticks = DELAY_TICKS_MAX if extreme else random.randint(1, DELAY_TICKS_MAX)
-            return fault._replace(value=delay_ticks)
-        return fault
+        match value := target.traits.value:
+            case "none":
+                return fault
+            case "fault type":
+                return fault._replace(value=random.choice(target.sensor_faults))
+            case "probability":
+                loss = LOSS_MAX if extreme else random.uniform(LOSS_MIN, LOSS_MAX)
+                return fault._replace(value=round(loss, 2))
+            case "delay":
+                delay_ticks = DELAY_TICKS_MAX if extreme else random.randint(1, DELAY_TICKS_MAX)
+                return fault._replace(value=delay_ticks)
+            case "period" | "shift" | "share" | "force":
+                raise AssertionError(
+                    f"a combination has no range for the {value} of {target.label}"
+                )
+            case _:
+                assert_never(value)
 
 
 def _turned(push: Fault, random: Random) -> Fault:

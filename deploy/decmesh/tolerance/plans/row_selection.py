@@ -5,6 +5,7 @@ from fnmatch import fnmatchcase
 
 from decmesh.failure import FailedError
 from decmesh.tolerance.plans.faults import Target
+from decmesh.tolerance.plans.kinds import BOARD
 from protocol.process.exit_codes import ExitCode
 
 
@@ -15,7 +16,7 @@ def selected_rows(targets: Sequence[Target], patterns: Sequence[str]) -> list[Ta
     """
     for pattern in patterns:
         if not any(_matches(target, pattern) for target in targets):
-            example = next(target for target in targets if target.kind == "unplug")
+            example = next(target for target in targets if target.traits.part is BOARD)
             raise FailedError(
                 ExitCode.BAD_INPUT,
                 f"--rows {pattern!r} matches no row; give a fault, a target or both, e.g."

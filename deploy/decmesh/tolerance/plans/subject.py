@@ -26,10 +26,9 @@ from decmesh.scenario.writing import scenario_text
 from decmesh.tolerance.plans.claims import Claim
 from decmesh.tolerance.plans.fault_tables import event_tables, link_tables
 from decmesh.tolerance.plans.faults import Fault, Plan, seconds
+from decmesh.tolerance.plans.presence import PresenceChange, presence_change
 from decmesh.tolerance.plans.start_times import EARLY_S, StartTimes
-from protocol.robot.events import Plug, Unplug
 from protocol.robot.link_traces import written_events
-from protocol.robot.modules import Attach
 from protocol.robot.scenario import Scenario
 
 QUEUE_TICKS = 4
@@ -77,7 +76,9 @@ class Subject:
     def ticks_of(self, plan: Plan) -> int:
         """Return the duration of a plan's run."""
         lasting = (fault for fault in plan.faults if fault.lasting)
-        losses = [each.start_tick for each in lasting if each.target.kind.startswith("motor")]
+        losses = [
+            each.start_tick for each in lasting if each.target.traits.part.lengthens_follow_up
+        ]
         return self.lengths.ticks(plan.length, max(losses, default=None))
 
     def added_energies(self, plan: Plan) -> Energies:
@@ -100,9 +101,9 @@ class Subject:
         return not self._overflows_queue(plan) and all(
             0 <= fault.start_tick < self.ticks
             and fault.start_tick not in self.busy_ticks
-            and fault.ticks > (fault.amount if fault.target.kind == "flap" else 0)
+            and fault.ticks > (fault.amount if fault.target.traits.repeats else 0)
             and self._busy_until(fault) < self._last_tick
-            and (fault.target.kind != "push" or fault.end_tick <= self.ticks)
+            and (not fault.target.traits.is_force or fault.end_tick <= self.ticks)
             and not self._meets_absence(fault, plan)
             and not self._cuts_recovery_short(fault)
             for fault in plan.faults
@@ -206,14 +207,16 @@ class Subject:
 
     def _meets_absence(self, fault: Fault, plan: Plan) -> bool:
         """Return whether a fault would hit an absent board, or unplug one twice."""
-        unplugs = fault.target.kind == "unplug"
+        unplugs = fault.target.traits.part.removes_board
         end_tick = self._busy_until(fault) if unplugs else fault.start_tick
         absences = [span for board in fault.target.boards for span in self._absences(board)]
         if unplugs:
             absences += [  # Even a redundant plug in the scenario would end the outage.
-                (event.tick, event.tick)
-                for event in self.scenario.events
-                if isinstance(event.command, Plug) and event.command.board in fault.target.boards
+                (tick, tick)
+                for tick, change in self._presence_changes
+                if change.is_present
+                and not change.is_module
+                and change.board in fault.target.boards
             ]
             absences += self._leader_absences(fault.target.boards[0])
             absences += [
@@ -223,33 +226,39 @@ class Subject:
             ]
         return any(first <= end_tick and fault.start_tick <= last for first, last in absences)
 
+    @cached_property
+    def _presence_changes(self) -> list[tuple[int, PresenceChange]]:
+        """The scenario's own commands that remove or bring a board, with their ticks."""
+        events = self.scenario.events
+        return [(each.tick, change) for each in events if (change := presence_change(each.command))]
+
     def _leader_absences(self, board: int) -> Iterator[tuple[int, int]]:
         """Yield the outages of a board's leader. Another fault can make any board the leader."""
         events = self.scenario.leader_events
         for i, event in enumerate(events):
             action = event.action
-            if isinstance(action.command, Unplug) and board in self.scenario.legs[action.leg]:
+            change = presence_change(action.command)
+            if change and not change.is_present and board in self.scenario.legs[action.leg]:
                 ends = (later.tick for later in events[i:] if later.action == action.end)
                 yield event.tick, next(ends, self._last_tick) + self._start_up_ticks(board)
 
     def _absences(self, board: int) -> Iterator[tuple[int, int]]:
         """Yield the first and last tick of each absence of a board in the scenario itself."""
         since = 0 if board in self.scenario.sockets else None
-        for event in self.scenario.events:
-            command = event.command
-            if not isinstance(command, Unplug | Plug | Attach) or command.board != board:
+        for tick, change in self._presence_changes:
+            if change.board != board:
                 continue
-            if isinstance(command, Unplug):
-                since = event.tick if since is None else since
+            if not change.is_present:
+                since = tick if since is None else since
             elif since is not None:
-                yield since, event.tick + self._start_up_ticks(board)
+                yield since, tick + self._start_up_ticks(board)
                 since = None
         if since is not None:
             yield since, self._last_tick
 
     def _busy_until(self, fault: Fault) -> int:
         """Return the tick by which a fault has ended and a replugged board has started."""
-        if fault.target.kind != "unplug":
+        if not fault.target.traits.part.removes_board:
             return fault.end_tick
         return fault.end_tick + self._start_up_ticks(fault.target.boards[0])
 
@@ -260,8 +269,8 @@ class Subject:
 
 def _ending_commands(fault: Fault) -> list[int]:
     """Return the ticks of a fault's heals or its plug. Other faults contain their duration."""
-    kinds = ("cut", "one-way", "cut-all", "flap", "loss", "delay", "unplug")
-    return [end for _, end in fault.spans if fault.target.kind in kinds and not fault.lasting]
+    has_command = fault.target.traits.part.has_ending_command and not fault.lasting
+    return [end for _, end in fault.spans if has_command]
 
 
 def _execution_ticks(due_ticks: Iterable[int]) -> Iterator[int]:

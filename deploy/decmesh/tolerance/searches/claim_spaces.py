@@ -19,7 +19,7 @@ from functools import partial
 from itertools import cycle, islice
 from math import ceil, floor, log
 from random import Random
-from typing import cast
+from typing import assert_never
 
 from decmesh.metrics.injected.motor_faults import default_limit_nm, limit_key
 from decmesh.scenario.link_delays import LinkTiming
@@ -27,31 +27,24 @@ from decmesh.scenario.messages.link_notes import SHORTER_BURSTS
 from decmesh.tolerance.plans.claims import Claim, invalid_claim
 from decmesh.tolerance.plans.fault_tables import shortens_bursts
 from decmesh.tolerance.plans.faults import (
-    ALL_LINKS,
     FLAP_PERIODS_S,
     Fault,
     Impairment,
-    ImpairmentKind,
-    Kind,
     Plan,
     Target,
-    all_links_target,
-    link_targets,
-    motor_targets,
-    outage_targets,
+    has_links,
     period_ticks,
-    push_target,
-    push_targets,
     push_ticks,
     seconds,
-    sensor_targets,
+    targets_of,
 )
+from decmesh.tolerance.plans.kinds import IMPAIRMENT_KINDS
 from decmesh.tolerance.plans.start_times import StartTimes, early_starts, moved_to, round_starts
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.loss import CONFIDENCE, FAILURE_PROBABILITY
 from protocol.robot.events import DELAY_TICKS_MAX
 from protocol.robot.scenario import Scenario
-from protocol.robot.sensors import FAULTS, SENSORS, SHIFTS, FaultKind
+from protocol.robot.sensors import FaultKind
 
 SAMPLES = ceil(log(1.0 - CONFIDENCE) / log(1.0 - FAILURE_PROBABILITY))
 TILES_MAX, ONSETS, EVENTS_MAX, HALVINGS = 100, 20, 16, 10
@@ -60,17 +53,13 @@ LOWER_LEVELS = 9
 """A fault of the whole run is also tested at 10, 20, ... 90 % of its limit."""
 DRAWS_MAX = 200
 """Start times that are tried for a fault, since it can be impossible at some."""
-IMPAIRMENTS = ("loss", "bursts", "jitter", "duplicate", "reorder", "corrupt")
-SIGNED = ("offset", "drift", "push")
-IN_ROUNDS = ("cut", "one-way", "cut-all", "flap", "delay", "unplug", "sensor")
-"""The faults that can take a vote or a board out of an election that is under way."""
 
 
 @dataclass(frozen=True)
 class ImpairmentSpace:
     """A random fault of every link for the whole run. Each run has its own seed."""
 
-    kind: ImpairmentKind
+    kind: str
     limit: float
 
     def required(self) -> list[Plan]:
@@ -92,7 +81,9 @@ class ImpairmentSpace:
         return []
 
     def _plan(self, share: float, seed_offset: int) -> Plan:
-        level = (_delay_ticks if self.kind == "jitter" else _part)(share, self.limit)
+        level = (_delay_ticks if IMPAIRMENT_KINDS[self.kind].is_in_ticks else _part)(
+            share, self.limit
+        )
         return Plan(seed_offset=seed_offset, impairment=Impairment(self.kind, level))
 
 
@@ -121,8 +112,7 @@ class TimedSpace:
     def is_at_limit(self, plan: Plan) -> bool:
         """Return whether a plan of this space has the highest severity."""
         (fault,) = plan.faults
-        has_size = fault.lasting or fault.target.kind == "push"
-        return (abs(fault.amount) if has_size else fault.ticks) == self.limit
+        return (abs(fault.amount) if fault.target.traits.has_size else fault.ticks) == self.limit
 
     def missing_targets(self, plans: list[Plan]) -> list[str]:
         """Return the targets for which none of the plans has a fault at the limit."""
@@ -130,7 +120,7 @@ class TimedSpace:
         tested = {
             fault.target
             for fault in faults
-            if fault.lasting or fault.target.kind == "push" or fault.ticks == self.limit
+            if fault.target.traits.has_size or fault.ticks == self.limit
         }
         missing = (target for target in self.targets if target not in tested)
         return list(dict.fromkeys(f"{target.kind} {target.name}" for target in missing))
@@ -172,7 +162,7 @@ class TimedSpace:
         """Move evenly spaced faults into the rounds. They tend to start in one tick of an epoch."""
         subject, (sample,) = self.subject, spread[0].faults
         election = subject.scenario.election
-        if not election.enabled or sample.target.kind not in IN_ROUNDS:
+        if not election.enabled or not sample.target.traits.in_rounds:
             return spread
         is_tiled = not sample.lasting and sample.ticks * TILES_MAX >= subject.ticks
         starts = round_starts(election, subject.ticks, len(spread) + 1, random, is_tiled=is_tiled)
@@ -203,24 +193,28 @@ class TimedSpace:
         random: Random,
         start_tick: int,
     ) -> Plan:
-        kind, limit, tick_s = target.kind, self.limit, self.subject.tick_s
-        fault = Fault(target, start_tick, 1, lasting=True)
-        if isinstance(variant, float):
-            fault = fault._replace(value=variant * _part(severity, limit))
-            if kind == "push":
-                fault = fault._replace(ticks=push_ticks(tick_s), lasting=False)
-        elif kind == "motor-weak":
-            share = round(1.0 - severity * (1.0 - limit), 3)
-            fault = fault._replace(value=limit if severity == 1.0 else max(share, limit))
-        elif kind == "delay":
-            fault = fault._replace(value=_delay_ticks(severity, limit))
-        elif kind == "flap":
-            shortest, longest = _flap_periods(tick_s)
-            ticks = shortest + _steps(severity, limit - shortest)
-            period = random.randint(shortest, min(longest, ticks - 1))
-            fault = Fault(target, start_tick, ticks, period)
-        else:
-            fault = Fault(target, start_tick, _steps(severity, limit), variant)
+        limit, tick_s = self.limit, self.subject.tick_s
+        lasting = partial(Fault, target, start_tick, 1, lasting=True)
+        sign = variant if isinstance(variant, float) else 1.0
+        match value := target.traits.value:
+            case "none" | "fault type":
+                fault = Fault(target, start_tick, _steps(severity, limit), variant)
+            case "period":
+                shortest, longest = _flap_periods(tick_s)
+                ticks = shortest + _steps(severity, limit - shortest)
+                period = random.randint(shortest, min(longest, ticks - 1))
+                fault = Fault(target, start_tick, ticks, period)
+            case "force":
+                fault = Fault(target, start_tick, push_ticks(tick_s), sign * _part(severity, limit))
+            case "shift" | "probability":
+                fault = lasting(sign * _part(severity, limit))
+            case "share":
+                share = round(1.0 - severity * (1.0 - limit), 3)
+                fault = lasting(limit if severity == 1.0 else max(share, limit))
+            case "delay":
+                fault = lasting(_delay_ticks(severity, limit))
+            case _:
+                assert_never(value)
         return Plan((fault,))
 
 
@@ -229,18 +223,23 @@ ClaimSpace = ImpairmentSpace | TimedSpace
 
 def claim_space(claim: Claim, subject: Subject) -> ClaimSpace:
     """Return the faults of a claim. Raises `FailedError` if the scenario can have none."""
-    scenario, limit = subject.scenario, claim.limit
-    targets = _targets(claim.kind, scenario)
-    if not targets:
+    scenario, limit, traits = subject.scenario, claim.limit, claim.traits
+    targets = [
+        target
+        for kind in traits.faults
+        for target in targets_of(kind, scenario, traits.sensors, traits.sensor_fault)
+    ]
+    impairment = traits.impairment_traits
+    if not (has_links(scenario) if impairment else targets):
         raise invalid_claim(claim.text, "this robot has no part with such faults; remove the claim")
-    if claim.kind == "bursts" and shortens_bursts(scenario):
+    if impairment and impairment.has_bursts and shortens_bursts(scenario):
         raise invalid_claim(claim.text, f"{SHORTER_BURSTS}; test this claim without the trace")
-    if claim.kind == "motor-weak":
+    if any(fault.needs_torque_limit for fault in traits.fault_traits):
         _require_torque_limits(claim, scenario)
     if claim.unit in ("duration", "time"):
         limit = _limit_ticks(claim, scenario)
-    if claim.kind in IMPAIRMENTS:
-        return ImpairmentSpace(cast("ImpairmentKind", claim.kind), limit)
+    if traits.impairment:
+        return ImpairmentSpace(traits.impairment, limit)
     return TimedSpace(subject, targets, limit)
 
 
@@ -263,7 +262,8 @@ def _limit_ticks(claim: Claim, scenario: Scenario) -> float:
         ticks = timing.late_ticks(1e3 * claim.limit)
         if timing.ready_ms is not None and ticks <= DELAY_TICKS_MAX:
             return round(claim.limit / tick_s, 9)
-    fewest = _flap_periods(tick_s)[0] + 1 if claim.kind == "flap" else 1
+    repeats = any(fault.repeats for fault in claim.traits.fault_traits)
+    fewest = _flap_periods(tick_s)[0] + 1 if repeats else 1
     if ticks < fewest:
         shortest = f"{seconds(1e3 * fewest, tick_s):g}ms"
         raise invalid_claim(claim.text, f"no such fault is that short; use at least {shortest}")
@@ -274,41 +274,9 @@ def _limit_ticks(claim: Claim, scenario: Scenario) -> float:
     return ticks
 
 
-def _targets(kind: str, scenario: Scenario) -> list[Target]:
-    """List the parts of a robot that a claim concerns."""
-    part, _, fault = kind.partition("-")
-    if kind in ("cut-all", *IMPAIRMENTS):
-        return all_links_target(scenario)
-    if kind in ("flap", "delay"):
-        links = link_targets(scenario, cast("Kind", kind))
-        return links + [Target("delay", ALL_LINKS)] * (kind == "delay" and len(links) > 1)
-    if part == "motor":
-        kinds = [kind] if fault else ["motor-off", "motor-stuck"]
-        return [target for each in kinds for target in motor_targets(scenario, cast("Kind", each))]
-    if fault in FAULTS:
-        return _sensors_with(fault, part, scenario)
-    if kind == "push":
-        return push_targets(push_target(scenario))
-    return [
-        target
-        for target in outage_targets(scenario)
-        if kind in (target.kind, target.name.partition(".")[2])
-        or (kind, target.kind) == ("cut", "one-way")
-    ]
-
-
-def _sensors_with(fault: FaultKind, part: str, scenario: Scenario) -> list[Target]:
-    """List the sensors for one fault type, whether or not their boards can detect it."""
-    if fault in SHIFTS:  # The sensors of one claim must have the unit of its limit.
-        sensors = ("encoder", "imu", "roll") if part == "sensor" else (part,)
-        return sensor_targets(scenario, cast("Kind", fault), sensors)
-    targets = sensor_targets(scenario, "sensor", SENSORS)
-    return [target._replace(sensor_faults=(fault,)) for target in targets]
-
-
 def _variants(target: Target) -> tuple[FaultKind | float | None, ...]:
     """Return the fault types of a target, or the signs of its faults."""
-    return (1.0, -1.0) if target.kind in SIGNED else target.sensor_faults or (None,)
+    return (1.0, -1.0) if target.traits.is_signed else target.sensor_faults or (None,)
 
 
 def _flap_periods(tick_s: float) -> tuple[int, int]:

@@ -41,7 +41,7 @@ def _likeliest(faults: list[Fault], times: StartTimes) -> list[Plan]:
     onset_tick = max((tick for tick in times.event_ticks if tick < best.end_tick), default=0)
     at_onset = min(ranked, key=lambda fault: abs(fault.start_tick - onset_tick))
     types: dict[object, Fault] = {best.value: best}
-    if target.kind != "flap":  # A claim has too many periods to try each.
+    if not target.traits.repeats:  # A claim has too many periods to try each.
         for fault in ranked:
             types.setdefault(fault.value, fault)
     apart = [fault for fault in main if abs(fault.start_tick - best.start_tick) > best.ticks / 2]

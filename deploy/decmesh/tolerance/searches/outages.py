@@ -100,7 +100,7 @@ class OutageSearch:
         A neighbour's last sample becomes wrong soonest if it was taken at speed. An outage that
         merely covers the motion leaves a board with a sample from before it.
         """
-        if self.target.kind not in ("cut", "one-way", "cut-all", "flap"):
+        if not self.target.traits.cuts:
             return []
         plans = map(self._longest_at, self._times.around_peak_speed())
         return list(filter(self.budget.permits, plans))

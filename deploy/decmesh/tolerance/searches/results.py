@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
 from decmesh.tabular.json_types import to_json_types
-from decmesh.tolerance.plans.faults import BASIC_KINDS
+from decmesh.tolerance.plans.kinds import FAULT_KINDS
 from decmesh.tolerance.searches.loss import LossPoint
 
 ClaimStatus = Literal["holds", "fails", "unconfirmed"]
@@ -85,7 +85,7 @@ class ToleranceRow(NamedTuple):
     @property
     def is_basic(self) -> bool:
         """Whether `--strict` and `StressResult.has_findings` judge this row."""
-        return self.fault in BASIC_KINDS
+        return FAULT_KINDS[self.fault].is_basic
 
 
 class LossResult(NamedTuple):

@@ -95,7 +95,7 @@ def _halves(size: int) -> Iterator[int]:
 
 
 def _force_n(fault: Fault) -> float:
-    is_push = fault.target.kind == "push" and isinstance(fault.value, float)
+    is_push = fault.target.traits.is_force and isinstance(fault.value, float)
     return float(fault.value or 0.0) if is_push else 0.0
 
 

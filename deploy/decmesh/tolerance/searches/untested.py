@@ -1,18 +1,17 @@
 """The fault types that a scenario can have, but that no run of a stress test had."""
 
 from collections.abc import Iterable, Iterator
+from typing import assert_never
 
-from decmesh.tolerance.plans.faults import Plan, Target, link_targets, used_boards
+from decmesh.tolerance.plans.faults import Plan, Target, has_links, used_boards
+from decmesh.tolerance.plans.kinds import BOARD, FAULT_KINDS, IMPAIRMENT_KINDS, LINK, MOTOR, Part
 from decmesh.tolerance.searches.results import Untested
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import FAULTS, OK
 
 LINKS, BOARDS = "links", "boards"
-LINK_FAULTS = (
-    *("cut", "one-way", "cut-all", "flap", "loss", "burst"),
-    *("delay", "jitter", "duplicate", "reorder", "corrupt"),
-)
-MOTOR_FAULTS = ("off", "stuck", "weak", "jammed")
+FIRST_LINK_FAULTS = ("cut", "one-way", "cut-all", "flap", "loss", "burst")
+"""The list starts with these, so that both kinds of loss are adjacent."""
 SENSOR_FAULTS = tuple(fault for fault in FAULTS if fault != OK)
 FaultType = tuple[str, object]
 """A target of the list, and one of its fault types."""
@@ -46,8 +45,8 @@ def untested_faults(
 def plan_types(plans: Iterable[Plan]) -> Iterator[FaultType]:
     """Yield the type of each fault of the plans."""
     for plan in plans:
-        for kind, _ in plan.impairments:
-            yield LINKS, "burst" if kind == "bursts" else kind
+        for impairment in plan.impairments:
+            yield LINKS, impairment.traits.listed_as
         for fault in plan.faults:
             yield _fault_type(fault.target, fault.value)
 
@@ -60,21 +59,33 @@ def target_types(targets: Iterable[Target]) -> Iterator[FaultType]:
 
 
 def _fault_type(target: Target, value: object) -> FaultType:
-    kind, name = target.kind, target.name
-    if kind in ("sensor", "offset", "drift"):
-        return name, value if kind == "sensor" else kind
-    if kind.startswith("motor-"):
-        return f"{name}.motor", kind.removeprefix("motor-")
-    return BOARDS if kind == "unplug" else LINKS, kind
+    listed = target.traits.listed_as or value
+    match part := target.traits.part.name:
+        case "link":
+            return LINKS, listed
+        case "board":
+            return BOARDS, listed
+        case "motor":
+            return f"{target.name}.motor", listed
+        case "sensor" | "segment":
+            return target.name, listed
+        case _:
+            assert_never(part)
+
+
+def _faults_of(part: Part) -> tuple[str, ...]:
+    kinds = (traits for traits in FAULT_KINDS.values() if traits.part is part)
+    return tuple(traits.listed_as for traits in kinds if traits.listed_as)
 
 
 def _targets(scenario: Scenario) -> Iterator[tuple[str, tuple[str, ...]]]:
     """Yield each target with its possible fault types."""
-    if link_targets(scenario, "cut"):
-        yield LINKS, LINK_FAULTS
-    yield BOARDS, ("unplug",)
+    if has_links(scenario):
+        impairments = (traits.listed_as for traits in IMPAIRMENT_KINDS.values())
+        yield LINKS, tuple(dict.fromkeys([*FIRST_LINK_FAULTS, *_faults_of(LINK), *impairments]))
+    yield BOARDS, _faults_of(BOARD)
     for board in used_boards(scenario):
         joint = scenario.joints[board]
-        yield f"{joint}.motor", MOTOR_FAULTS
+        yield f"{joint}.motor", _faults_of(MOTOR)
         for sensor in scenario.sensor_names(board):
             yield f"{joint}.{sensor}", SENSOR_FAULTS

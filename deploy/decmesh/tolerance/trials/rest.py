@@ -14,9 +14,6 @@ from decmesh.metrics.injected.rest import rests_through
 from decmesh.tolerance.plans.faults import Plan
 from protocol.robot.scenario import Scenario
 
-DISTURBING_KINDS = ("sensor", "offset", "drift", "push")
-"""The faults that can move a body at rest. All others only take something from its control."""
-
 
 def without_initial_velocity(scenario: Scenario) -> Scenario:
     """Return the scenario in which rest is measured."""
@@ -33,7 +30,7 @@ def hits_only_holders(plan: Plan, scenario: Scenario) -> bool:
 
 def only_amplifies(plan: Plan, scenario: Scenario) -> bool:
     """Return whether any motion that a plan causes at rest grows from the settling of the soles."""
-    disturbs = any(fault.target.kind in DISTURBING_KINDS for fault in plan.faults)
+    disturbs = any(fault.target.traits.part.disturbs for fault in plan.faults)
     return scenario.has_two_legs and not disturbs
 
 

@@ -1,7 +1,6 @@
 """The results of claims in words, shared by the terminal, the page and the JUnit file."""
 
 from decmesh.tolerance.plans.claims import KINDS, Unit
-from decmesh.tolerance.searches.claim_spaces import IMPAIRMENTS
 from decmesh.tolerance.searches.loss import CONFIDENCE, FAILURE_PROBABILITY
 from decmesh.tolerance.searches.results import ClaimResult, StressResult
 from decmesh.tolerance.views.result_text import duration, failure_kinds, percent
@@ -59,7 +58,7 @@ def _coverage(claim: ClaimResult) -> str:
 
 
 def _range(kind: str, limit: float) -> str:
-    match unit := KINDS[kind]:
+    match unit := KINDS[kind].unit:
         case "duration" | "time":
             return f"up to {duration(limit)}"
         case "probability":
@@ -91,7 +90,8 @@ def claims_meaning(result: StressResult) -> list[str]:
     groups: dict[str, list[str]] = {}
     for claim in result.claims:
         if claim.status == "holds":
-            groups.setdefault(meanings[claim.kind in IMPAIRMENTS], []).append(claim.claim)
+            is_impairment = KINDS[claim.kind].impairment is not None
+            groups.setdefault(meanings[is_impairment], []).append(claim.claim)
     return [
         f"{', '.join(claims)}: {meaning}, at {confidence} confidence."
         for meaning, claims in groups.items()

@@ -6,6 +6,7 @@ from math import ceil, floor
 from pathlib import Path
 
 from decmesh.tolerance.plans.faults import row_label
+from decmesh.tolerance.plans.kinds import FAULT_KINDS
 from decmesh.tolerance.searches.loss import CONFIDENCE, FAILURE_PROBABILITY, RATES, LossPoint
 from decmesh.tolerance.searches.results import (
     Failure,
@@ -102,7 +103,7 @@ def table_notes(result: StressResult) -> Iterator[str]:
             f"Each failing row had {fewest}{counted(runs[-1], 'run')}."
             f"{' More --runs may find shorter outages.' * result.complete}"
         )
-    if any(row.fault == "one-way" for row in rows):
+    if any(FAULT_KINDS[row.fault].is_directed for row in rows):
         yield ONE_WAY
     if any(row.period_s for row in rows):
         yield FLAP
