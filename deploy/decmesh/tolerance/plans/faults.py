@@ -1,4 +1,7 @@
-"""The faults that a search can add to a scenario, and the parts of a robot that they can hit."""
+"""The faults that a search can add to a scenario, and the parts of a robot that they can hit.
+
+Journal keys contain the `repr` of a plan, so a new field of these tuples invalidates stored runs.
+"""
 
 from collections.abc import Container, Iterator
 from typing import NamedTuple, assert_never

@@ -36,7 +36,7 @@ def digest(legs, claims):
     for plan in plans:
         events = [event for fault in plan.faults for event in event_tables(fault, tick_s)]
         tables = events + link_tables(plan, tick_s)
-        lines.append(f"{plan.seed_offset} {describe_plan(plan, tick_s)} {tables}")
+        lines.append(f"{plan!r} {describe_plan(plan, tick_s)} {tables}")
     return sha256("\n".join(lines).encode()).hexdigest()[:16]
 
 
@@ -44,8 +44,8 @@ def digest(legs, claims):
 @pytest.mark.parametrize(
     ("legs", "claims", "expected"),
     [
-        pytest.param(1, ONE_LEG, "bf091be406edcf63", id="one leg"),
-        pytest.param(2, TWO_LEGS, "c34b4d7098be869c", id="two legs", marks=needs_mujoco),
+        pytest.param(1, ONE_LEG, "4afb05e1b9da8582", id="one leg"),
+        pytest.param(2, TWO_LEGS, "5df55e6e552282ee", id="two legs", marks=needs_mujoco),
     ],
 )
 def test_rows_combinations_and_claims_keep_their_plans(legs, claims, expected):
