@@ -105,7 +105,7 @@ def _value_keys(fault: Fault, tick_s: float) -> Table:
             keys = {}
         case "fault type":
             keys = {"fault": fault.value}
-        case "probability":
+        case "loss":
             keys = {"loss": fault.amount}
         case "delay":
             keys = {"delay_ms": seconds(1e3 * fault.amount, tick_s)}
@@ -147,9 +147,8 @@ def describe_plan(plan: Plan, tick_s: float) -> list[str]:
 
 def _impairment(impairment: Impairment, tick_s: float) -> str:
     traits, level = impairment.traits, impairment.level
-    return (
-        f"{_milliseconds(level, tick_s) if traits.is_in_ticks else _percent(level)} {traits.noun}"
-    )
+    size = _milliseconds(level, tick_s) if traits.is_in_ticks else _percent(level)
+    return f"{size} {traits.noun}"
 
 
 def describe(fault: Fault, tick_s: float) -> str:
@@ -175,7 +174,7 @@ def _value_text(fault: Fault, tick_s: float) -> str:
             return str(fault.value or "")
         case "period" | "delay":
             return _milliseconds(fault.amount, tick_s)
-        case "probability" | "share":
+        case "loss" | "share":
             return _percent(fault.amount)
         case "shift":
             unit = _size_key(fault).partition("_")[2].replace("_", "/").replace("nm", "Nm")

@@ -141,9 +141,9 @@ class Plan(NamedTuple):
 def row_label(kind: str, name: str) -> str:
     """Name a row of the tolerance table."""
     traits = FAULT_KINDS[kind]
-    return (
-        traits.description.format(name="all links") if traits.has_one_target else f"{kind} {name}"
-    )
+    if traits.has_one_target:
+        return traits.description.format(name="all links")
+    return f"{kind} {name}"
 
 
 def used_boards(scenario: Scenario) -> list[int]:

@@ -11,9 +11,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, NamedTuple, assert_never
 
-Value = Literal["none", "fault type", "period", "probability", "delay", "shift", "share", "force"]
-"""The meaning of `Fault.value`. Periods and delays are in ticks, a shift is in the unit of its
-sensor's scenario key, and a share is that of the torque limit."""
+Value = Literal["none", "fault type", "period", "loss", "delay", "shift", "share", "force"]
+"""The meaning of `Fault.value`. Periods and delays are in ticks, a loss is a probability, a shift
+is in the unit of its sensor's scenario key, and a share is that of the torque limit."""
 Scope = Literal["each", "each direction", "all", "each and all"]
 """The targets of a link fault: single links, their directions, or all links at once."""
 
@@ -113,7 +113,7 @@ class FaultTraits:
     def has_size(self) -> bool:
         """Whether a claim limits its value, and not its duration."""
         match self.value:
-            case "probability" | "delay" | "shift" | "share" | "force":
+            case "loss" | "delay" | "shift" | "share" | "force":
                 return True
             case "none" | "fault type" | "period":
                 return False
@@ -126,7 +126,7 @@ class FaultTraits:
         match self.value:
             case "shift" | "force":
                 return True
-            case "none" | "fault type" | "period" | "probability" | "delay" | "share":
+            case "none" | "fault type" | "period" | "loss" | "delay" | "share":
                 return False
             case _:
                 assert_never(self.value)
@@ -175,7 +175,7 @@ FAULT_KINDS = {
         description="{name} flaps every {value}", listed_as="flap",
     ),
     "loss": FaultTraits(
-        part=LINK, scope="each", value="probability", row="none", cuts=False, in_rounds=False,
+        part=LINK, scope="each", value="loss", row="none", cuts=False, in_rounds=False,
         event={"do": "faults"},
         description="{value} loss on {name}", listed_as="loss",
     ),

@@ -91,7 +91,7 @@ class PlanSpace:
                 return fault
             case "fault type":
                 return fault._replace(value=random.choice(target.sensor_faults))
-            case "probability":
+            case "loss":
                 loss = LOSS_MAX if extreme else random.uniform(LOSS_MIN, LOSS_MAX)
                 return fault._replace(value=round(loss, 2))
             case "delay":

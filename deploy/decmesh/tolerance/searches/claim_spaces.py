@@ -81,9 +81,8 @@ class ImpairmentSpace:
         return []
 
     def _plan(self, share: float, seed_offset: int) -> Plan:
-        level = (_delay_ticks if IMPAIRMENT_KINDS[self.kind].is_in_ticks else _part)(
-            share, self.limit
-        )
+        scaled = _delay_ticks if IMPAIRMENT_KINDS[self.kind].is_in_ticks else _part
+        level = scaled(share, self.limit)
         return Plan(seed_offset=seed_offset, impairment=Impairment(self.kind, level))
 
 
@@ -206,7 +205,7 @@ class TimedSpace:
                 fault = Fault(target, start_tick, ticks, period)
             case "force":
                 fault = Fault(target, start_tick, push_ticks(tick_s), sign * _part(severity, limit))
-            case "shift" | "probability":
+            case "shift" | "loss":
                 fault = lasting(sign * _part(severity, limit))
             case "share":
                 share = round(1.0 - severity * (1.0 - limit), 3)

@@ -26,7 +26,7 @@ VALUES = {
     "none": None,
     "fault type": "stuck",
     "period": 20,
-    "probability": 0.5,
+    "loss": 0.5,
     "delay": 3,
     "shift": 2.0,
     "share": 0.5,
@@ -57,8 +57,7 @@ def test_a_fault_resolves_to_the_events_that_its_record_specifies(kind, subject)
     starts, ends = zip(*fault.spans, strict=True)
     assert subject.permits(Plan((fault,)))
     assert (len(starts) > 1) == traits.repeats
-    # A protected link fault is one event, whose end the plant schedules.
-    assert set(starts) <= {event.tick for event in events} <= {*starts, *ends}
+    assert {event.tick for event in events} == {*starts, *ends * traits.part.has_ending_command}
     assert (presence_change(events[0].command) is not None) == traits.part.removes_board
     assert traits.part is LINK or (traits.scope == "each" and not traits.cuts)
 
