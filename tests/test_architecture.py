@@ -302,6 +302,23 @@ def test_the_folders_of_tolerance_import_only_from_earlier_ones() -> None:
         assert imported <= set(order[: index + 1]), folder
 
 
+def test_entry_points_take_a_scenario_and_its_notes_from_prepare() -> None:
+    """A front end that chose notes itself would miss the next one that is added."""
+    listed = _external_names(ROOT / "deploy/decmesh/scenario/notes.py")
+    forbidden = {name for name in listed if re.fullmatch(r"decmesh\..*_notes", name)}
+    assert "decmesh.scenario.requirements.requirement_notes" in forbidden
+    forbidden |= {"decmesh.scenario.load.load", "decmesh.scenario.load.resolved"}
+    users = {
+        path.relative_to(ROOT / "deploy/decmesh").as_posix()
+        for path in _files("deploy/decmesh/cli", "deploy/decmesh/api")
+        if _external_names(path) & forbidden
+    }
+    own_scenario = {"doctor.py", "doctor_rate.py", "endless_run.py", "sideways_choice.py"}
+    own_scenario.add("tuning.py")
+    after_the_run = {"api/result.py", "cli/run_printing.py"}  # Requirements and live commands.
+    assert users == {f"cli/{name}" for name in own_scenario} | after_the_run
+
+
 def test_only_the_judging_package_groups_kinds_of_warnings() -> None:
     """A list of kinds elsewhere would be a second rule for whether a run passes."""
     groups = {

@@ -13,8 +13,9 @@ from pydantic import TypeAdapter, ValidationError
 from decmesh.api.assigned import ScriptParts, assigned_facts
 from decmesh.api.collapse_watch import CollapseWatch
 from decmesh.api.in_process_run import InProcessRun
+from decmesh.api.notes import warn_at_call
 from decmesh.api.result import Result
-from decmesh.api.scenario import Changes, EditableScenario, resolve, warn_at_call
+from decmesh.api.scenario import Changes, EditableScenario, resolve
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin, gc_disabled

@@ -1,28 +1,24 @@
 """`decmesh.Scenario`: a scenario that a program can build, edit, validate and save."""
 
-import warnings
 from collections.abc import Mapping, Sequence
 from copy import copy, deepcopy
-from inspect import currentframe
-from itertools import takewhile
 from os import PathLike, fspath
 from pathlib import Path
-from traceback import walk_stack
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 from decmesh.api.key_values import key_value
+from decmesh.api.notes import WARNED, show_notes, warn_at_call
 from decmesh.atomic_file import atomic_text
 from decmesh.metrics.judging.requirements import check_requirements
-from decmesh.scenario.load import load, resolved
 from decmesh.scenario.messages.key_suggestions import unknown_key
-from decmesh.scenario.messages.replaced_lists import dropped_board_notes
-from decmesh.scenario.messages.stimulus_notes import stimulus_notes
-from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
-from decmesh.scenario.reading import SCENARIOS, WrittenScenario, read_layers, read_scenario
+from decmesh.scenario.messages.replaced_lists import Layers
+from decmesh.scenario.notes import board_notes
+from decmesh.scenario.prepare import Draft, Prepared, prepare, read_draft
+from decmesh.scenario.reading import SCENARIOS, WrittenScenario
 from decmesh.scenario.saved_paths import with_saved_paths
 from decmesh.scenario.settings import KeyPathError, joints_of, put
 from decmesh.scenario.user_code.class_objects import replace_classes, require_importable
-from decmesh.scenario.user_code.precedence import precedence_notes
+from decmesh.scenario.uses import CHECK, INSPECT, Topic, Use, run_use
 from decmesh.scenario.writing import inline, scenario_text
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import Scenario, ScenarioError
@@ -34,6 +30,18 @@ Changes = Mapping[str, Any]
 """Overrides by dotted key, as for `--set`: `{"board.hip.servo.kp_nm_rad": 150}`."""
 UNNAMED = Path("scenario")
 """The name used in error messages for a scenario that has no file."""
+
+
+class Validated(NamedTuple):
+    """A prepared scenario whose requirements are valid too."""
+
+    prepared: Prepared
+    warned: frozenset[str] = frozenset()
+    """The notes that the user has already seen."""
+
+    def show_notes(self, warned_topics: frozenset[Topic] = WARNED) -> None:
+        """Show the other notes: those on `warned_topics` as warnings, and the rest in the log."""
+        show_notes((note for note in self.prepared.notes if note not in self.warned), warned_topics)
 
 
 class EditableScenario:
@@ -48,6 +56,10 @@ class EditableScenario:
     dictionary and can also be edited directly. Values are validated by `resolved`, by `check` and
     at the start of a run. A class object may stand wherever a `module:Class` reference can.
     """
+
+    _layers: Layers = ()
+    _warned: frozenset[str] = frozenset()
+    """The notes that were issued on loading, which no later call repeats."""
 
     def __init__(
         self, source: str | PathLike[str] | Mapping[str, Any], changes: Changes | None = None
@@ -65,10 +77,11 @@ class EditableScenario:
         if isinstance(source, Mapping):
             self._file, self.tables, self._folders = None, _to_toml_types(source), [Path()]
         else:
-            self._file, self.tables, self._folders = read_scenario(fspath(source))
+            (self._file, self.tables, self._folders), self._layers, _ = read_draft(fspath(source))
             if self._file.parent != SCENARIOS and "extends" in self.tables:
-                layers = read_layers(fspath(source))
-                for note in (*dropped_board_notes(layers), *precedence_notes(layers, self.tables)):
+                notes = list(board_notes(self._layers, self.tables))
+                self._warned = frozenset(notes)
+                for note in notes:
                     warn_at_call(note)
         self._assigned: tuple[str, ...] = ()
         for key, value in (changes or {}).items():
@@ -82,8 +95,18 @@ class EditableScenario:
         return key_value(self.tables, key, self._resolve_tables)
 
     def _resolve_tables(self, tables: dict[str, Any]) -> Scenario:
-        source = WrittenScenario(self._file or UNNAMED, tables, self._folders)
-        return resolved(source, (), lambda _source: False, assigned=self._assigned)
+        return prepare(self._draft(tables), (), INSPECT).scenario
+
+    def _draft(self, tables: dict[str, Any] | None = None) -> Draft:
+        """Return other tables, or else a copy of the scenario's own, with their origin."""
+        tables = deepcopy(self.tables) if tables is None else tables
+        written = WrittenScenario(self._file or UNNAMED, tables, self._folders)
+        return Draft(written, self._layers, self._assigned)
+
+    def _prepare(self, use: Use) -> Validated:
+        prepared = prepare(self._draft(), (), use)
+        check_requirements(prepared.scenario)
+        return Validated(prepared, self._warned)
 
     def __setitem__(self, key: str, value: Any) -> None:
         """Set a key's value. Raises `ScenarioError` if its path does not exist."""
@@ -116,12 +139,7 @@ class EditableScenario:
             ScenarioError: The scenario is invalid; the message has one line per error.
 
         """
-        scenario = resolved(self._written(), assigned=self._assigned)
-        check_requirements(scenario)
-        return scenario
-
-    def _written(self) -> WrittenScenario:
-        return WrittenScenario(self._file or UNNAMED, deepcopy(self.tables), self._folders)
+        return self._prepare(CHECK).prepared.scenario
 
     def check(self) -> "Stability":
         """Validate the scenario and analyse its closed loop, as `decmesh check` does.
@@ -139,8 +157,10 @@ class EditableScenario:
         from decmesh.stability.advice import stability_with_advice  # noqa: PLC0415 - imports scipy
         from decmesh.stability.stability_text import program_notes  # noqa: PLC0415 - as above
 
-        scenario = _warn_about_stimuli(self.resolved())
-        for note in (*unused_key_notes(self.tables), *program_notes(scenario)):
+        validated = self._prepare(CHECK)
+        validated.show_notes()
+        scenario = validated.prepared.scenario
+        for note in program_notes(scenario):
             warn_at_call(note)
         planar = stability_with_advice(scenario, self._resolve_with)
         if not scenario.has_two_legs:
@@ -149,12 +169,12 @@ class EditableScenario:
         from decmesh.stability.stability import overall  # noqa: PLC0415 - as above
         from decmesh.tuning.sideways_check import with_sideways  # noqa: PLC0415 - as above
 
-        custom = ScriptParts(scenario, replace_classes(self._written().tree))
+        custom = ScriptParts(scenario, replace_classes(deepcopy(self.tables)))
         with custom.running():
             return overall(with_sideways(scenario, planar, self._resolve_with, custom))
 
     def _resolve_with(self, overrides: Sequence[str]) -> Scenario:
-        return resolved(self._written(), overrides, lambda _source: False)
+        return prepare(self._draft(), overrides, INSPECT).scenario
 
     def save(self, path: str | PathLike[str]) -> Path:
         """Write the scenario as TOML to `path`, and return that path.
@@ -190,37 +210,38 @@ def resolve(
     in_process: bool = True,
 ) -> tuple[Scenario, dict[str, type]]:
     """Return the resolved scenario and its class objects by reference. Raises `ScenarioError`."""
-    changes = with_seed(changes, seed)
+    changes, use = with_seed(changes, seed), run_use(in_process=in_process)
     if isinstance(scenario, EditableScenario):
         edited = scenario.changed(changes)
     elif is_resolved(fspath(scenario)):
-        return _warn_about_stimuli(load(fspath(scenario), list(changes))), {}
+        prepared = prepare(fspath(scenario), list(changes), use)
+        show_notes(prepared.notes)
+        return prepared.scenario, {}
     else:
         edited = EditableScenario(scenario, changes)
-    robot = _warn_about_stimuli(edited.resolved())
-    for note in unused_key_notes(edited.tables, IN_PROCESS if in_process else ()):
-        warn_at_call(note)
-    return robot, replace_classes(edited.tables)
+    validated = edited._prepare(use)  # noqa: SLF001 - a function of this module
+    validated.show_notes()
+    return validated.prepared.scenario, replace_classes(edited.tables)
 
 
-def importable_tables(
+def for_workers(
     scenario: str | PathLike[str] | EditableScenario,
     changes: Changes | None,
     seed: int | None,
-    require: Sequence[str],
-) -> WrittenScenario:
-    """Return validated tables with further requirements, for use in other processes and in files.
+    use: Use,
+    require: Sequence[str] = (),
+) -> Validated:
+    """Prepare tables with further requirements, for use in other processes and in files.
 
     Class objects are replaced by their references. Raises `ScenarioError`.
     """
     editable = scenario if isinstance(scenario, EditableScenario) else EditableScenario(scenario)
     edited = editable.changed(with_seed(changes, seed))
-    source = edited._written()  # noqa: SLF001 - a function of this module
-    require_importable(replace_classes(source.tree), "used by worker processes")
-    if require and isinstance(stated := source.tree.get("require", []), list):
-        source.tree["require"] = [*stated, *require]
-    check_requirements(_warn_about_stimuli(edited._resolve_tables(source.tree)))  # noqa: SLF001
-    return source
+    tables = edited.tables
+    require_importable(replace_classes(tables), "used by worker processes")
+    if require and isinstance(stated := tables.get("require", []), list):
+        tables["require"] = [*stated, *require]
+    return edited._prepare(use)  # noqa: SLF001 - a function of this module
 
 
 def class_reference(cls: type) -> str:
@@ -255,20 +276,6 @@ def with_seed(changes: Changes | None, seed: int | None) -> dict[str, Any]:
     if (replaced := given.get("run.seed", seed)) != seed:
         warn_at_call(f"seed={seed} applies, and overrides run.seed={replaced} in `set`")
     return given | {"run.seed": seed}
-
-
-def _warn_about_stimuli(scenario: Scenario) -> Scenario:
-    """Issue the notes on stimulus files as warnings; return the scenario."""
-    for note in stimulus_notes(scenario):
-        warn_at_call(note)
-    return scenario
-
-
-def warn_at_call(note: str) -> None:
-    """Issue a warning at the user's call."""
-    files = (Path(frame.f_code.co_filename) for frame, _ in walk_stack(currentframe()))
-    package_files = takewhile(lambda file: file.parent == Path(__file__).parent, files)
-    warnings.warn(note, stacklevel=len(list(package_files)) + 1)
 
 
 def _to_toml_types(value: Any) -> Any:

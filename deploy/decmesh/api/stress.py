@@ -5,17 +5,16 @@ from os import PathLike, fspath
 from typing import Literal
 
 from decmesh.api.argument_errors import naming_arguments
-from decmesh.api.scenario import Changes, EditableScenario, importable_tables, warn_at_call
+from decmesh.api.notes import WARNED
+from decmesh.api.scenario import Changes, EditableScenario, for_workers
 from decmesh.api.sweeps import open_sweep
 from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.failure import FailedError, writing
 from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.scenario.key_units import in_key_unit
-from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
-from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.settings import hint
-from decmesh.scenario.specification import specification_notes
 from decmesh.scenario.user_code.controller_check import imports_until
+from decmesh.scenario.uses import STRESS, Topic
 from decmesh.tolerance.output import folder_name, require_tables, run_with_progress, write_results
 from decmesh.tolerance.plans.claims import Claim, parse_claim
 from decmesh.tolerance.plans.options import StressOptions, deadline_after
@@ -77,21 +76,15 @@ def stress(
 
     """
     with naming_arguments(), imports_until(deadline_after(in_key_unit("time_s", time_s))):
-        source = importable_tables(_with_tables(scenario), set, seed, _texts(require))
+        validated = for_workers(_with_tables(scenario), set, seed, STRESS, _texts(require))
         longest, claims = in_key_unit("longest_s", longest_s), _claims(tolerate)
         patterns = tuple(map(str, _texts(rows) if isinstance(rows, Iterable) else [rows]))
         options = StressOptions(
             runs, _kinds(allow), longest, only, faults, push_n, random, claims, patterns
         )
-        return _run(_noted_test(source, options), out, scheduler, workers, time_s)
-
-
-def _noted_test(source: WrittenScenario, options: StressOptions) -> StressTest:
-    """Return the validated test, and warn of the keys that it does not use."""
-    test = StressTest(source, options)
-    for note in (*unused_key_notes(source.tree, IN_PROCESS), *specification_notes(source.tree)):
-        warn_at_call(note)
-    return test
+        test = StressTest(validated.prepared.written, options)
+        validated.show_notes(WARNED | {Topic.CLAIMS})
+        return _run(test, out, scheduler, workers, time_s)
 
 
 def _with_tables(

@@ -1,14 +1,17 @@
 """`decmesh.study`: a parameter sweep of a scenario, as a table."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from copy import deepcopy
 from os import PathLike, fspath
 from typing import Any, Literal
 
 from decmesh.api.argument_errors import naming_arguments
+from decmesh.api.notes import log_note
 from decmesh.api.scenario import (
     Changes,
     EditableScenario,
-    importable_tables,
+    Validated,
+    for_workers,
     setting_text,
     with_seed,
 )
@@ -17,11 +20,14 @@ from decmesh.api.table import Table
 from decmesh.failure import writing
 from decmesh.metrics.judging.requirements import check_requirements
 from decmesh.progress import progress
+from decmesh.scenario.notes import Note, run_notes
+from decmesh.scenario.prepare import Draft, prepare
 from decmesh.scenario.settings import value_of, with_plain_number
+from decmesh.scenario.uses import STUDY, Topic
 from decmesh.studies.study import design
 from decmesh.studies.study.files import row_columns, write_rows
 from decmesh.studies.study.request import StudyRequest, check_request, study_request
-from decmesh.studies.study.run import SCENARIO_RUNS, Study
+from decmesh.studies.study.run import NOTES_MAX, SCENARIO_RUNS, Study
 from decmesh.studies.study.source import StudySource, load_source
 from decmesh.studies.study.task import Row, StudyTask
 from decmesh.sweep.journal import DIGEST
@@ -79,8 +85,18 @@ def study(
         request = _request(source, settings, vary, measured, (samples, sampling), seeds)
         with open_sweep(SCENARIO_RUNS, out, scheduler, workers) as sweep:
             table = _run(request, sweep, seeds, notes, write=out is not None)
-    warn([*request.warnings, *notes, *_failure_notes(table)])
+    warn([*request.warnings, *_log_new_notes(notes), *_failure_notes(table)])
     return table
+
+
+def _log_new_notes(notes: Sequence[str]) -> list[str]:
+    """Log the notes on the points that may not be Python warnings, and return the others."""
+    logged = [note for note in notes if isinstance(note, Note) and note.topic is Topic.EVIDENCE]
+    if logged:  # These count towards the limit, so its last line must not be a warning either.
+        logged += notes[NOTES_MAX:]
+    for note in logged:
+        log_note(note)
+    return [note for note in notes if note not in logged]
 
 
 def _failure_notes(table: Table) -> list[str]:
@@ -98,15 +114,20 @@ def _base(
 ) -> tuple[StudySource, list[str]]:
     """Return the scenario and its `--set` options, which a study orders among the varied keys."""
     source: StudySource
+    origin: str | Draft
+    warned = frozenset[str]()
     if isinstance(scenario, EditableScenario):
-        source = importable_tables(scenario, None, None, ())
+        base, warned = for_workers(scenario, None, None, STUDY)
+        source, origin = base.written, Draft(deepcopy(base.written), base.layers)
     else:
-        source = fspath(scenario)
+        source = origin = fspath(scenario)
     settings = [f"{key}={setting_text(key, value)}" for key, value in changes.items()]
     if require:
         stated = load_source(source, settings, lambda _source: False).requirements
         settings.append(f"require={setting_text('require', [*stated, *require])}")
-    check_requirements(load_source(source, settings, lambda _source: False))
+    prepared = prepare(origin, settings, STUDY)
+    check_requirements(prepared.scenario)
+    Validated(prepared, warned).show_notes()
     return source, settings
 
 
@@ -169,6 +190,7 @@ def _run(
             measured=request.measured,
             on_row=lambda _row: advance(1),
             on_note=notes.append,
+            further_notes=lambda scenario: run_notes(scenario, (), STUDY),
         )
         runner.run(request.points)
     if write:

@@ -10,13 +10,13 @@ from decmesh.acceptance.results import TestResult
 from decmesh.acceptance.specification import Specification, reject_resolved
 from decmesh.acceptance.suite import Suite, folder_name, write_result
 from decmesh.api.argument_errors import naming_arguments
-from decmesh.api.scenario import Changes, EditableScenario, importable_tables, warn_at_call
+from decmesh.api.notes import warn_at_call
+from decmesh.api.scenario import Changes, EditableScenario, for_workers
 from decmesh.api.sweeps import listed, open_sweep, reject
 from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.scenario.key_units import in_key_unit
-from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
-from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.user_code.controller_check import imports_until
+from decmesh.scenario.uses import TEST
 from decmesh.tolerance.plans.options import deadline_after
 
 Source = str | PathLike[str] | EditableScenario
@@ -79,17 +79,12 @@ def _expanded(scenario: Source) -> Sequence[Source]:
     return scenario_names(fspath(scenario), warn_at_call)
 
 
-def _noted(source: WrittenScenario) -> WrittenScenario:
-    has_programs = any(board.get("command") for board in source.tree["board"])
-    for note in unused_key_notes(source.tree, () if has_programs else IN_PROCESS):
-        warn_at_call(note)
-    return source
-
-
 def _specification(scenario: Source, changes: Changes | None, seed: int | None) -> Specification:
+    if not isinstance(scenario, EditableScenario):
+        reject_resolved(fspath(scenario))
+    validated = for_workers(scenario, changes, seed, TEST)
+    validated.show_notes()
+    source = validated.prepared.written
     if isinstance(scenario, EditableScenario):
-        source = _noted(importable_tables(scenario, changes, seed, ()))
         return Specification(source.path.stem, source, is_edited=True)
-    reject_resolved(name := fspath(scenario))
-    source = _noted(importable_tables(name, changes, seed, ()))
-    return Specification(name, source, is_edited=bool(changes) or seed is not None)
+    return Specification(fspath(scenario), source, is_edited=bool(changes) or seed is not None)

@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from decmesh.cli.options.quantities import parse_time
-from decmesh.cli.terminal import JsonOption, SetOption, log, print_result
+from decmesh.cli.terminal import JsonOption, SetOption, log, log_notes, print_result
 from decmesh.failure import FailedError
 from decmesh.progress import progress
+from decmesh.scenario.uses import CONVERT
 from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
@@ -143,9 +144,10 @@ def _print_report(
 
 def _scripted_robot(scenario: str, settings: list[str], joint: str) -> "ScriptedRobot":
     from decmesh.conformance.script_builders import ScriptedRobot
-    from decmesh.scenario.load import load
+    from decmesh.scenario.prepare import prepare
 
-    resolved = load(scenario, settings)
+    prepared = prepare(scenario, settings, CONVERT)
+    resolved = prepared.scenario
     if joint not in resolved.joints:
         choices = ", ".join(resolved.joints)
         raise typer.BadParameter(
@@ -156,6 +158,7 @@ def _scripted_robot(scenario: str, settings: list[str], joint: str) -> "Scripted
             f"{scenario} is a realtime scenario; conformance tests need lockstep",
             param_hint="--scenario",
         )
+    log_notes(prepared.notes)
     return ScriptedRobot(scenario, settings, joint)
 
 

@@ -12,11 +12,13 @@ from decmesh.cli.terminal import (
     JsonOption,
     SetOption,
     log,
+    log_notes,
     out,
     print_files,
     print_json,
 )
 from decmesh.failure import writing
+from decmesh.scenario.uses import CONVERT
 from protocol.process.streams import one_line
 
 if TYPE_CHECKING:
@@ -43,13 +45,12 @@ def deploy(
     Example: decmesh deploy paper --to robot
     """
     from decmesh.hosts import compose, folders, parts
-    from decmesh.scenario.load import load
-    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
+    from decmesh.scenario.prepare import prepare
     from protocol.process.scenario_loader import is_resolved
 
-    loaded = load(scenario, settings or [])
-    for note in replaced_list_notes(scenario, settings or []):
-        log(note)
+    prepared = prepare(scenario, settings or [], CONVERT)
+    log_notes(prepared.notes)
+    loaded = prepared.scenario
     placed = parts.with_named_hosts(loaded)
     keys = parts.keys_of(placed, now=datetime.now(UTC), valid_days=VALID_DAYS)
     with writing(folder, "--to"):

@@ -9,11 +9,12 @@ from decmesh.atomic_file import atomic_new, atomic_path
 from decmesh.cli.options.latest_run import latest_run
 from decmesh.cli.recordings import ControllersOption
 from decmesh.cli.recover_hint import note_missing_results
-from decmesh.cli.terminal import JsonOption, log, out, print_json
+from decmesh.cli.terminal import JsonOption, log, log_notes, out, print_json
 from decmesh.failure import FailedError, writing
 from decmesh.launch.allocator import free_finished_runs, retain_freed_memory
 from decmesh.launch.folders import RUNS
 from decmesh.progress import progress
+from decmesh.scenario.uses import EXPLAIN
 from protocol.process.exit_codes import ExitCode
 from protocol.process.shell import quote
 from protocol.process.streams import one_line
@@ -131,10 +132,12 @@ def _log_usage(failed: "FailedRun", folder: Path) -> None:
 
 
 def _scenario(path: Path) -> "tuple[Outcome, FailedRun | None]":
-    from decmesh.scenario.reading import read_scenario
+    from decmesh.scenario.prepare import prepare
     from decmesh.tolerance.explanation.failed_run import from_file
 
-    failed = from_file(read_scenario(str(path)))
+    prepared = prepare(str(path), (), EXPLAIN)
+    failed = from_file(prepared.written)
+    log_notes(prepared.notes)
     return _repeated(failed), failed
 
 

@@ -5,7 +5,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from decmesh.cli.terminal import log
+from decmesh.cli.terminal import log, log_notes
+from decmesh.scenario.uses import INSPECT
 from module_agent.mcu.cores import McuError
 from module_agent.step.sources import Sources, read_sources
 from protocol.process.shell import quote_path
@@ -24,17 +25,16 @@ class SourceBuild(NamedTuple):
 
 def load_for_build(name: str, settings: Sequence[str]) -> Scenario:
     """Load a scenario without the ELF files that replace a source. Raises `ScenarioError`."""
-    from decmesh.scenario.load import load, resolved
-    from decmesh.scenario.reading import read_scenario
+    from decmesh.scenario.prepare import prepare, read_draft
     from protocol.process.scenario_loader import is_resolved
 
-    if is_resolved(name):
-        return load(name, list(settings))
-    written = read_scenario(name)
-    for board in _boards(written.tree):
+    draft = None if is_resolved(name) else read_draft(name)
+    for board in _boards(draft.written.tree) if draft else ():
         if "source" in board and isinstance(board.get("mcu"), dict):
             board["mcu"].pop("elf", None)
-    return resolved(written, settings, lambda _source: False)
+    prepared = prepare(draft or name, settings, INSPECT)
+    log_notes(prepared.notes)
+    return prepared.scenario
 
 
 def source_builds(scenario: Scenario) -> list[SourceBuild]:

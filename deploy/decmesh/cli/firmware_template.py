@@ -6,6 +6,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import typer
 
+from decmesh.cli.terminal import log_notes
+from decmesh.scenario.uses import INSPECT
+
 if TYPE_CHECKING:
     from decmesh.scenario.reading import WrittenScenario
     from protocol.robot.scenario import Scenario
@@ -42,8 +45,9 @@ class Template(NamedTuple):
 def _fit_network(scenario_file: Path) -> None:
     """Write the DBC file for a robot of the template `network`, and name the ends of its ring."""
     from decmesh.cli.firmware_dbc import template_dbc
+    from decmesh.scenario.prepare import prepare
 
-    _, scenario = _read_robot(str(scenario_file), None)
+    scenario = prepare(str(scenario_file), (), INSPECT).scenario
     scenario_file.with_name(DBC_FILE).write_bytes(template_dbc(scenario).encode())
     if not scenario.has_two_legs:
         ring, top = scenario_file.with_name(RING_FILE), scenario.joints[len(scenario.built_in) - 1]
@@ -84,19 +88,22 @@ def _check_two_legs(name: str, option: str) -> None:
 
 def _read_robot(robot: str, legs: int | None) -> "tuple[WrittenScenario, Scenario]":
     """Return a scenario with the given number of legs, as written and resolved."""
-    from decmesh.scenario.reading import read_scenario
+    from decmesh.scenario.prepare import prepare, read_draft
 
-    written = read_scenario(robot)
+    draft = read_draft(robot)
+    written = draft.written
     if legs is not None and legs != written.tree.get("body", {}).get("legs", 1):
         written.tree["body"] = written.tree.get("body", {}) | {"legs": legs}
-    return written, _resolved(written, written.tree)
+    prepared = prepare(draft._replace(written=deepcopy(written)), (), INSPECT)
+    log_notes(prepared.notes)
+    return written, prepared.scenario
 
 
 def _resolved(written: "WrittenScenario", tree: dict[str, Any]) -> "Scenario":
     """Resolve other tables in place of a file's own. Raises `ScenarioError`."""
-    from decmesh.scenario.load import resolved
+    from decmesh.scenario.prepare import Draft, prepare
 
-    return resolved(written._replace(tree=deepcopy(tree)), (), lambda _source: False)
+    return prepare(Draft(written._replace(tree=deepcopy(tree))), (), INSPECT).scenario
 
 
 def _servo_for_robot(robot: str, legs: int | None, folder: Path) -> Template:

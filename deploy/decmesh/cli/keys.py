@@ -8,8 +8,9 @@ import typer
 
 from decmesh.atomic_file import atomic_new
 from decmesh.cli.scenarios import ScenarioArgument
-from decmesh.cli.terminal import JsonOption, SetOption, out, print_files, print_json
+from decmesh.cli.terminal import JsonOption, SetOption, log_notes, out, print_files, print_json
 from decmesh.failure import writing
+from decmesh.scenario.uses import CONVERT
 from protocol.robot.scenario import Security
 
 VALID_DAYS = 365
@@ -36,10 +37,12 @@ def keys(
     Example: decmesh keys far.toml --to keys
     """
     from decmesh.launch.certificates import key_files
-    from decmesh.scenario.load import load
+    from decmesh.scenario.prepare import prepare
     from decmesh.scenario.writing import inline
 
-    loaded = load(scenario, settings or [])
+    prepared = prepare(scenario, settings or [], CONVERT)
+    log_notes(prepared.notes)
+    loaded = prepared.scenario
     contents = key_files(loaded, now=datetime.now(UTC), valid_days=valid_days)
     with writing(folder, "--to"):
         folder.parent.mkdir(parents=True, exist_ok=True)

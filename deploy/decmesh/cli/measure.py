@@ -18,8 +18,8 @@ from decmesh.cli.study_runner import (
     statuses_of,
     warnings_of,
 )
-from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log, print_result
-from decmesh.cli.unused_keys import note_unused_keys
+from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log, log_notes, print_result
+from decmesh.scenario.uses import PERIOD_STUDY
 
 app = typer.Typer(
     cls=Group,
@@ -56,7 +56,7 @@ def te(
 
     Example: decmesh measure te --values 0.05,0.1,0.2
     """
-    from decmesh.scenario.load import load
+    from decmesh.scenario.prepare import prepare
     from decmesh.studies.election_period import run as period_study
     from decmesh.studies.election_period.figure import te_figure
     from decmesh.studies.election_period.table import te_table
@@ -64,7 +64,8 @@ def te(
     from decmesh.studies.planar_only import planar
     from decmesh.studies.study.files import write_rows
 
-    scenario = planar(load(period_study.SCENARIO, settings or []), "measure te")
+    prepared = prepare(period_study.SCENARIO, settings or [], PERIOD_STUDY)
+    scenario = planar(prepared.scenario, "measure te")
     tick_s: float = scenario.run.tick_s
     try:
         periods_s = period_study.periods_s(values, tick_s=tick_s)
@@ -72,6 +73,7 @@ def te(
         raise typer.BadParameter(str(error), param_hint="--values") from error
     points = period_study.points(periods_s, settings or [])
     _print_notes(period_study.SCENARIO, settings or [], points, enabled=scenario.election.enabled)
+    log_notes(prepared.notes)
     with open_study(
         period_study.SCENARIO,
         settings or [],
@@ -108,7 +110,6 @@ def _print_notes(
         log(note)
     if not enabled:
         log("--values is not used, because elections are off; set election.enabled=true")
-    note_unused_keys(source, settings, in_process=True, tests_requirements=False)
 
 
 app.command()(posture)

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -19,19 +19,22 @@ from decmesh.cli.terminal import (
     JsonOption,
     OutOption,
     SetOption,
-    log,
+    log_notes,
     out,
     print_files,
     print_json,
 )
-from decmesh.cli.unused_keys import note_unused_keys
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.folders import new_folder, subfolders
 from decmesh.launch.run import Placement
+from decmesh.scenario.uses import run_use
 from protocol.process.stop_signals import (
     StoppedError,
 )
 from protocol.robot.scenario import Scenario
+
+if TYPE_CHECKING:
+    from decmesh.scenario.prepare import Prepared
 
 CONTROLLERS = ("original", "distributed")
 """The runs of the paper's experiment, in order."""
@@ -58,20 +61,22 @@ def paper(
 
     Example: decmesh paper
     """
-    from decmesh.scenario.load import load
+    from decmesh.scenario.prepare import prepare
     from decmesh.studies.planar_only import planar
 
-    scenarios = [
-        load(scenario, [*(settings or []), f"election.enabled={enabled}"])
+    use = run_use(in_process=twin)
+    original, distributed = (
+        prepare(scenario, [*(settings or []), f"election.enabled={enabled}"], use)
         for enabled in ("false", "true")
-    ]
+    )
+    scenarios = [original.scenario, distributed.scenario]
     required(planar(scenarios[0], "decmesh paper"), None, recorded=True)
-    _print_notes(scenario, settings or [], twin=twin)
+    _print_notes(scenario, settings or [], distributed)
     check_emulation(scenarios[0])
     folder = new_folder(out_folder, scenarios[0].name)
     runs: list[RunOutcome] = []
     gate = GateOptions(strict, allow or ())
-    placement = placement_of(scenario, settings or [])
+    placement = placement_of(distributed)
     try:
         files = _run_experiment(scenarios, folder, runs, gate, placement, twin=twin)
     except StoppedError:
@@ -111,19 +116,12 @@ def _run_experiment(
         return experiment_files.write_experiment_figures(original, distributed, folder, rendered)
 
 
-def _print_notes(source: str, settings: Sequence[str], *, twin: bool) -> None:
-    """Print the notes about keys that neither of the two runs uses."""
-    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
+def _print_notes(source: str, settings: Sequence[str], distributed: "Prepared") -> None:
+    """Print the notes of the run with elections, which uses every key that the other one does."""
     from decmesh.studies.study.overlaps import replaced_settings
 
-    distributed = [*settings, "election.enabled=true"]
-    runs = [*settings, "election.enabled=false"], distributed
-    for note in (
-        *replaced_list_notes(source, settings),
-        *replaced_settings(source, settings, runs),
-    ):
-        log(note)
-    note_unused_keys(source, distributed, in_process=twin)
+    runs = ([*settings, f"election.enabled={enabled}"] for enabled in ("false", "true"))
+    log_notes([*replaced_settings(source, settings, runs), *distributed.notes])
 
 
 def _print_paper(

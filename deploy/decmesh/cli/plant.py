@@ -46,12 +46,12 @@ from decmesh.cli.run import (
 from decmesh.cli.run_printing import VerboseOption, run_and_print
 from decmesh.cli.run_verdict import exit_code, with_junit
 from decmesh.cli.scenarios import complete_name
-from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log
-from decmesh.cli.unused_keys import note_unused_keys
+from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log, log_notes
 from decmesh.failure import FailedError
 from decmesh.launch import rigs
 from decmesh.launch.folders import RUNS, new_folder
 from decmesh.launch.run import Placement
+from decmesh.scenario.uses import PLANT
 from plant_server.spool.folder import create_spool_folder
 from protocol.process import durations, priority
 from protocol.process.exit_codes import ExitCode
@@ -130,12 +130,16 @@ def plant(
 
     Example: decmesh plant paper --pace 1
     """
+    from decmesh.scenario.prepare import prepare
+
     source, shortcuts = _source(name, scenario), parse_shortcuts(duration, loss, delay)
     is_test, settings = bool(strict or require or junit), settings or []
-    loaded = load_with_shortcuts(_load, source, shortcuts, settings, is_test=is_test)
-    resolved = required(loaded, require, recorded=True)
+    load = partial(prepare, use=PLANT)  # Only the boards need the custom code.
+    prepared = load_with_shortcuts(load, source, shortcuts, settings, is_test=is_test)
+    resolved = required(prepared.scenario, require, recorded=True)
     gate = GateOptions(strict, allow or (), junit, hot_plug)
-    _print_notes(source, settings, pace)
+    note_overridden_pace(pace, settings)
+    log_notes(prepared._replace(scenario=resolved).notes)
     options = program_options(pace=pace, patience=patience, plug_within=plug_within, hold=hold)
     options += program_options(zenoh_config=zenoh_config, realtime_priority=realtime_priority)
     options += program_options(hot_plug=hot_plug)
@@ -173,18 +177,6 @@ def _source(name: Text, scenario: Text) -> str:
     if name is not None and scenario is not None:
         raise typer.BadParameter(f"both {name} and --scenario {scenario} were given; omit one")
     return next(text for text in (name, scenario, "paper") if text is not None)
-
-
-def _load(source: str, settings: list[str]) -> Scenario:
-    """Load a scenario without running its custom code, which only the boards need."""
-    from decmesh.scenario.load import load
-
-    return load(source, settings, lambda _source: False)
-
-
-def _print_notes(source: str, settings: list[str], pace: Text) -> None:
-    note_overridden_pace(pace, settings)
-    note_unused_keys(source, settings, in_process=False)
 
 
 def _check_outputs(

@@ -22,7 +22,6 @@ from decmesh.launch.processes import SCENARIO, SPOOL, LaunchWatch, RunFailedErro
 from decmesh.launch.run import ANYWHERE, SUMMARY, Placement
 from decmesh.launch.run import run as run_scenario
 from decmesh.progress import abandon_display, progress, tick_progress
-from decmesh.scenario.messages.stimulus_notes import stimulus_notes
 from decmesh.upgrade.leg_rules import store_leg_rules
 from decmesh.work_count import metered
 from plant_server.session.record import FELL
@@ -104,7 +103,7 @@ def run_and_record(
     A run that never began leaves no file.
     """
     remember_run(folder)
-    _print_notes(scenario, folder, twin=twin)
+    _print_size_notes(scenario, folder, twin=twin)
     stop_on_signals()
     stop_type: type[StoppedError] = StopCommandError
     with cleared_if_start_fails(scenario, folder):
@@ -163,15 +162,9 @@ def _outcome(
     return RunOutcome(code, finished, files).with_code(code)
 
 
-def _print_notes(scenario: Scenario, folder: Path, *, twin: bool) -> None:
-    from decmesh.metrics.injected.lost_events import unfinished_fault_notes
-    from decmesh.scenario.overruns import late_overrun_notes
-    from decmesh.scenario.requirements import requirement_notes
-
+def _print_size_notes(scenario: Scenario, folder: Path, *, twin: bool) -> None:
     size = expected_size(scenario, twin=twin)
-    notes = [*stimulus_notes(scenario), *unfinished_fault_notes(scenario)]
-    notes += [*late_overrun_notes(scenario), *requirement_notes(scenario.requirements)]
-    for line in (*size_notes(size), *space_warnings(size, folder), *notes):
+    for line in (*size_notes(size), *space_warnings(size, folder)):
         log(line)
 
 

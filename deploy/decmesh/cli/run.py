@@ -4,7 +4,7 @@ from argparse import ArgumentTypeError
 from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -35,18 +35,22 @@ from decmesh.cli.terminal import (
     OutOption,
     SetOption,
     log,
+    log_notes,
 )
-from decmesh.cli.unused_keys import note_unused_keys
 from decmesh.launch.cable_loss import CableLoss, parse_cable_losses
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.folders import new_folder
 from decmesh.launch.namespaces import Hosts
 from decmesh.launch.run import Placement
 from decmesh.scenario.option_setting import OptionSetting
+from decmesh.scenario.uses import run_use
 from protocol.process import priority
 from protocol.process.durations import duration_s
 from protocol.robot.scenario import Scenario
 from protocol.wire.control_requests import PACE_MAX, PACE_MIN
+
+if TYPE_CHECKING:
+    from decmesh.scenario.prepare import Prepared
 
 TIMEOUT_HELP = "Evict a board that does not respond within this time, e.g. 200ms. Default: never."
 PACE_HELP = "Speed limit in simulated seconds per wall-clock second, e.g. 1 or 0.25."
@@ -176,12 +180,13 @@ def run(
     overrides = trace_settings(link_trace) + _overrides(settings or [], seed, realtime=realtime)
     load = partial(_load, rate_hz=rate, twin=twin)
     is_test = bool(strict or require or junit)
-    loaded = load_with_shortcuts(load, source, shortcuts, overrides, is_test=is_test)
-    resolved = required(loaded, require, recorded=True, twin=twin)
+    prepared = load_with_shortcuts(load, source, shortcuts, overrides, is_test=is_test)
+    resolved = required(prepared.scenario, require, recorded=True, twin=twin)
     gate = GateOptions(strict, allow or (), junit, hot_plug)
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
     _check_launch(twin=twin, by_hand=by_hand, namespaces=namespaces, clients=zenoh_config or live)
-    _print_notes(source, overrides, pace, rate, twin=twin)
+    note_overridden_pace(pace, prepared.settings)
+    log_notes(prepared._replace(scenario=resolved).notes)
     losses = _checked_losses(resolved, cable_loss or [], namespaces=namespaces)
     target = gdb_target(resolved, gdb, patience=patience, by_hand=by_hand, namespaces=namespaces)
     check_emulation(resolved)
@@ -191,7 +196,7 @@ def run(
     folder = new_folder(out_folder, resolved.name)
     launch = partial(run_and_record, resolved, label=resolved.name, twin=twin, by_hand=by_hand)
     launch = partial(launch, namespaces=namespaces, cable_losses=losses, plant_options=options)
-    launch = partial(launch, gdb=target, placement=placement_of(source, overrides))
+    launch = partial(launch, gdb=target, placement=placement_of(prepared))
     printed = partial(run_and_print, as_json=as_json, report=report, verbose=verbose)
     raise typer.Exit(_judged_run(launch, printed, gate, folder, live=live))
 
@@ -218,29 +223,20 @@ def _hot_plug_options(*, twin: bool) -> list[str]:
     return ["--hot-plug"]
 
 
-def _load(source: str, overrides: list[str], rate_hz: float | None, *, twin: bool) -> Scenario:
-    from decmesh.scenario.load import load
+def _load(source: str, overrides: list[str], rate_hz: float | None, *, twin: bool) -> "Prepared":
+    from decmesh.scenario.prepare import prepare
 
     if rate_hz is None:
-        return load(source, overrides)
+        return prepare(source, overrides, run_use(in_process=twin))
     if twin:
         raise typer.BadParameter("--twin has no wall clock and cannot be combined with --rate")
     check_rate_settings(overrides)
     return load_at_rate(source, overrides, rate_hz)
 
 
-def placement_of(source: str, settings: Sequence[str]) -> Placement:
-    """Return the placement that a valid scenario and its settings ask for."""
-    from decmesh.scenario.messages.unused_keys import written_tables
-
-    return Placement(stated_port="base_port" in written_tables(source, settings).get("rig", {}))
-
-
-def _print_notes(
-    source: str, overrides: list[str], pace: float | None, rate_hz: float | None, *, twin: bool
-) -> None:
-    note_overridden_pace(pace, [each for each in overrides if not isinstance(each, OptionSetting)])
-    note_unused_keys(source, _overrides(overrides, None, realtime=bool(rate_hz)), in_process=twin)
+def placement_of(prepared: "Prepared") -> Placement:
+    """Return the placement that a scenario and its settings ask for."""
+    return Placement(stated_port="base_port" in prepared.written.tree.get("rig", {}))
 
 
 def _priority_options(scenario: Scenario) -> list[str]:

@@ -129,11 +129,13 @@ def _print_result(outcome: RunOutcome, gate: GateOptions, *, as_json: bool, verb
 
 
 def _print_figures(finished: "FinishedRun", *, as_json: bool, verbose: bool) -> None:
-    from decmesh.metrics.injected.program_faults import unchecked_fault_notes
+    from decmesh.scenario.messages.fault_notes import unchecked_fault_notes
 
     run = finished.trajectory
-    # These follow the run, because only its events include the live commands.
-    unchecked = unchecked_fault_notes(run.scenario, run.events, run.substituted)
+    # Live commands can add link faults to those of the scenario, whose notes preceded the run.
+    printed = set(unchecked_fault_notes(run.scenario))
+    notes = unchecked_fault_notes(run.scenario, run.events, run.substituted)
+    unchecked = [note for note in notes if note not in printed]
     for note in (*unchecked, *(finished.follow_up.notes or ())):
         log(note)
     if as_json:

@@ -15,9 +15,8 @@ from decmesh.launch.disk_space import expected_size, size_notes, space_warnings
 from decmesh.launch.emulation import check_emulation, check_first_ticks, firmware_notes
 from decmesh.launch.folders import RUNS
 from decmesh.launch.rigs import remote_boards
-from decmesh.scenario.messages.encoder_notes import encoder_notes
-from decmesh.scenario.messages.stimulus_notes import stimulus_notes
 from decmesh.scenario.summaries import SUMMARIES
+from decmesh.scenario.uses import CHECK, INSPECT
 from protocol.process.addresses import address_problem, name_problem
 from protocol.process.exit_codes import ExitCode
 from protocol.process.scenario_loader import exit_code_of, is_resolved
@@ -27,6 +26,7 @@ from protocol.robot.scenario import Scenario, ScenarioError, canonical
 from protocol.wire.wiring import rig_of
 
 if TYPE_CHECKING:
+    from decmesh.scenario.prepare import Prepared
     from decmesh.stability.advice import LegStability
     from decmesh.stability.stability import Stability
     from module_agent.backend import BackendChoice
@@ -150,7 +150,7 @@ def check(
 
     Example: decmesh check my_robot.toml
     """
-    from decmesh.scenario.load import load
+    from decmesh.scenario.prepare import prepare
 
     imported: list[str] = []
 
@@ -162,8 +162,9 @@ def check(
         return not no_import
 
     try:
-        loaded = required(load(scenario, settings or [], may_import), None, recorded=False)
-        _check_specification(scenario, settings or [])
+        prepared = prepare(scenario, settings or [], CHECK, may_import)
+        loaded = required(prepared.scenario, None, recorded=False)
+        _check_specification(scenario, prepared.written.tree)
         if not (resolved or no_import):
             check_emulation(loaded, print_notes=False)
             check_first_ticks(loaded)
@@ -177,17 +178,17 @@ def check(
         print(printable_json(canonical(loaded).decode()))
         return
     analysis = _analysed(scenario, settings or [], loaded, no_import=no_import)
-    _print_report(scenario, settings or [], loaded, analysis, imported, as_json=as_json)
+    _print_report(scenario, prepared._replace(scenario=loaded), analysis, imported, as_json=as_json)
 
 
 def _analysed(
     name: str, settings: list[str], scenario: Scenario, *, no_import: bool
 ) -> "LegStability":
-    from decmesh.scenario.load import load
+    from decmesh.scenario.prepare import prepare
     from decmesh.stability.advice import least_stable_leg
 
     def apply(overrides: Sequence[str]) -> Scenario:
-        return load(name, [*settings, *overrides], lambda _source: False)
+        return prepare(name, [*settings, *overrides], INSPECT).scenario
 
     planar = least_stable_leg(scenario, apply)
     if not scenario.has_two_legs:
@@ -200,11 +201,9 @@ def _analysed(
     return planar._replace(result=result)
 
 
-def _check_specification(name: str, settings: list[str]) -> None:
-    from decmesh.scenario.reading import tree_of
+def _check_specification(name: str, tables: dict[str, Any]) -> None:
     from decmesh.scenario.specification import ALLOW, TOLERATE
 
-    tables = {} if is_resolved(name) else tree_of(name, settings)
     if ALLOW in tables or TOLERATE in tables:
         from decmesh.acceptance.specification import parse_specification
 
@@ -213,8 +212,7 @@ def _check_specification(name: str, settings: list[str]) -> None:
 
 def _print_report(
     name: str,
-    settings: list[str],
-    scenario: Scenario,
+    prepared: "Prepared",
     analysis: "LegStability",
     imported: list[str],
     *,
@@ -222,20 +220,21 @@ def _print_report(
 ) -> None:
     """Print the warnings, board backends and stability of a valid scenario."""
     from decmesh.launch.native.choice import choose_loop
+    from decmesh.metrics.injected.lost_events import event_warnings
     from decmesh.scenario.bus_forecast import bus_forecast
-    from decmesh.scenario.requirements import requirement_notes
     from decmesh.stability import bus, redundancy_text, silences, stability, stability_text
 
-    warnings = [*_host_warnings(scenario), *_file_warnings(name, settings)]
+    scenario = prepared.scenario
+    warnings = [*_host_warnings(scenario), *map(str, prepared.notes)]
     backends, tick_loop, size = _backends(scenario), choose_loop(scenario), expected_size(scenario)
-    warnings += [*space_warnings(size, RUNS), *stimulus_notes(scenario), *_lost_warnings(scenario)]
-    warnings += [*firmware_notes(scenario), *requirement_notes(scenario.requirements)]
+    warnings += (line for line in event_warnings(scenario) if line not in warnings)
+    warnings += [*space_warnings(size, RUNS), *firmware_notes(scenario)]
     robot, forecast = fixed_robot(bus.without_bus(analysis.robot)), bus_forecast(scenario)
     loop, scope = analysis.result, stability_text.scope_note(scenario, analysis.legs)
     warnings += bus.bus_warnings(scenario, forecast) if forecast else ()
     warnings += stability_text.election_warnings(robot, loop)
     warnings += redundancy_text.redundancy_warnings(scenario, loop.redundancy)
-    warnings += [*stability_text.friction_notes(robot), *encoder_notes(scenario)]
+    warnings += stability_text.friction_notes(robot)
     warnings += _emulation_warnings(scenario)
     warnings += [*stability_text.program_notes(scenario), *silences.timeout_warnings(scenario)]
     if is_resolved(name) and any("--set " in line for line in warnings):
@@ -271,21 +270,6 @@ def _print_report(
     ):
         out.print(line, markup=False, highlight=False, soft_wrap=True)
     _print_stability(scenario, robot, loop)
-
-
-def _lost_warnings(scenario: Scenario) -> list[str]:
-    """Return the warnings on events and overruns that a run will not contain."""
-    from decmesh.metrics.injected.lost_events import event_warnings
-    from decmesh.scenario.overruns import late_overrun_notes
-
-    return [*event_warnings(scenario), *late_overrun_notes(scenario)]
-
-
-def _file_warnings(name: str, settings: list[str]) -> list[str]:
-    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
-    from decmesh.scenario.messages.unused_keys import unused_key_notes, written_tables
-
-    return [*replaced_list_notes(name, settings), *unused_key_notes(written_tables(name, settings))]
 
 
 def _host_warnings(scenario: Scenario) -> list[str]:

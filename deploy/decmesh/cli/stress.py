@@ -22,6 +22,7 @@ from decmesh.cli.terminal import (
     OutOption,
     SetOption,
     log,
+    log_notes,
     out,
     print_files,
     print_json,
@@ -29,6 +30,7 @@ from decmesh.cli.terminal import (
 )
 from decmesh.failure import writing
 from decmesh.launch.preload import preloading
+from decmesh.scenario.uses import STRESS
 from protocol.process.durations import duration_s
 from protocol.process.exit_codes import ExitCode
 from protocol.process.shell import quote_path
@@ -268,30 +270,13 @@ def _edited_scenario(
     name: str, settings: Sequence[str], require: Sequence[str] | None
 ) -> "WrittenScenario":
     """Return the tables with settings and requirements, so that every finding contains them."""
-    from decmesh.scenario.load import resolved
-    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
-    from decmesh.scenario.messages.stimulus_notes import stimulus_notes
-    from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
-    from decmesh.scenario.overruns import late_overrun_notes
-    from decmesh.scenario.reading import read_scenario
-    from decmesh.scenario.requirements import requirement_notes
-    from decmesh.scenario.specification import specification_notes
+    from decmesh.scenario.prepare import prepare
     from decmesh.tolerance.output import require_tables
 
     require_tables(name)
-    settings = with_require_setting(name, settings, require)
-    source = read_scenario(name)
-    scenario = resolved(source, settings, lambda _source: False)
-    notes = (*replaced_list_notes(name, settings), *stimulus_notes(scenario))
-    for note in (
-        *notes,
-        *late_overrun_notes(scenario),
-        *requirement_notes(scenario.requirements),
-        *unused_key_notes(source.tree, IN_PROCESS),
-        *specification_notes(source.tree),
-    ):
-        log(note)
-    return source
+    prepared = prepare(name, with_require_setting(name, settings, require), STRESS)
+    log_notes(prepared.notes)
+    return prepared.written
 
 
 def _protect_input(test: "StressTest", junit: Path | None) -> None:

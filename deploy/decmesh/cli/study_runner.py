@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Annotated, Generic, NamedTuple, NoReturn
 import typer
 
 from decmesh.cli.options.strict import strict_code
-from decmesh.cli.terminal import log
-from decmesh.cli.unused_keys import note_unused_keys
+from decmesh.cli.terminal import log, log_notes
 from decmesh.launch.workers import Result, Work
 from decmesh.progress import progress
+from decmesh.scenario.uses import IN_PROCESS_RUN, POSTURE_STUDY, STUDY
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.pool import worker_pool
 from decmesh.sweep.program_files import REUSE_NOTE
@@ -64,13 +64,13 @@ def open_study(
     A stop signal ends only the `with` block; `Study.complete` is then false. Raises `ScenarioError`
     if the scenario is invalid before any variation.
     """
-    from decmesh.scenario.load import load
-    from decmesh.scenario.overruns import late_overrun_notes
+    from decmesh.scenario.notes import run_notes
+    from decmesh.scenario.prepare import prepare
     from decmesh.studies.study.run import SCENARIO_RUNS, Study
     from decmesh.studies.study.task import StudyGate
 
     check_run_count(runs * seeds)
-    load(source, list(settings))
+    prepare(source, settings, IN_PROCESS_RUN)
     with (
         open_sweep(SCENARIO_RUNS, out_folder, name, scheduler, workers) as sweep,
         progress(name, runs * seeds) as advance,
@@ -87,7 +87,7 @@ def open_study(
             options=StudyGate(strict, tuple(allow or ()), junit),
             on_row=lambda _row: advance(1),
             on_note=log,
-            further_notes=late_overrun_notes,
+            further_notes=lambda scenario: run_notes(scenario, (), STUDY),
         )
         with suppress(StoppedError):
             yield study
@@ -104,17 +104,21 @@ def check_run_count(runs: int) -> None:
 
 
 def warn_of_replaced(settings: Sequence[str], cases: "Sequence[PostureCase]") -> None:
-    """Print a warning for each `--set` and each key that the cases of a posture study replace."""
+    """Print the notes on the scenarios of a posture study, and on the keys that it replaces."""
+    from decmesh.scenario.prepare import prepare
+    from decmesh.scenario.settings import put
     from decmesh.studies.posture.replaced_keys import replaced_key_notes
     from decmesh.studies.study.overlaps import replaced_settings
 
     for line in replaced_settings(cases[0].scenario, settings, (case.settings for case in cases)):
         log(line)
-    for source in dict.fromkeys(case.scenario for case in cases):
-        for line in replaced_key_notes(source, settings, cases):
-            log(line)
-        with_elections = [*settings, "election.enabled=true"]
-        note_unused_keys(source, with_elections, in_process=True, tests_requirements=False)
+    notes: list[str] = []
+    for source, case in {case.scenario: case for case in cases}.items():
+        prepared = prepare(source, settings, POSTURE_STUDY)
+        put(prepared.written.tree, "election.enabled", value=True)  # Some cases have elections.
+        notes += replaced_key_notes(source, settings, cases)
+        notes += prepared._replace(scenario=case.resolved).notes
+    log_notes(dict.fromkeys(notes))
 
 
 def require_complete(study: "Study") -> None:

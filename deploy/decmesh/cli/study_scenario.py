@@ -24,9 +24,10 @@ from decmesh.cli.study_runner import (
     statuses_of,
     warnings_of,
 )
-from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log, print_result
+from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log, log_notes, print_result
 from decmesh.failure import FailedError
 from decmesh.launch.preload import preloading
+from decmesh.scenario.uses import STUDY
 from protocol.counts import counted
 from protocol.process.exit_codes import ExitCode
 
@@ -257,7 +258,7 @@ def _parse_request(
     search: bool,
 ) -> "StudyRequest":
     """Parse the options of a study. Raises `typer.BadParameter` or `ScenarioError`."""
-    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
+    from decmesh.scenario.prepare import prepare
     from decmesh.studies.study.design import DesignError, parse_vary
     from decmesh.studies.study.request import OptionError, check_request, study_request
 
@@ -272,8 +273,7 @@ def _parse_request(
     except DesignError as error:
         option = error.option if isinstance(error, OptionError) else "--vary"
         raise typer.BadParameter(str(error), param_hint=option) from error
-    for note in replaced_list_notes(scenario, settings):
-        log(note)
+    log_notes(prepare(scenario, settings, STUDY).notes)
     return request
 
 

@@ -130,6 +130,12 @@ def log(line: str) -> None:
     err.print_line(line)
 
 
+def log_notes(notes: Iterable[str]) -> None:
+    """Print the notes on a scenario to standard error."""
+    for note in notes:
+        log(str(note))
+
+
 def print_result(
     json_fields: dict[str, Any],
     renderables: Iterable[Table | str],

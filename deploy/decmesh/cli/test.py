@@ -19,12 +19,14 @@ from decmesh.cli.terminal import (
     OutOption,
     SetOption,
     log,
+    log_notes,
     out,
     print_dim,
     print_files,
     print_json,
 )
 from decmesh.progress import PlainConsole, err
+from decmesh.scenario.uses import TEST
 from protocol.process.exit_codes import ExitCode
 from protocol.process.shell import quote_path
 from protocol.process.streams import one_line
@@ -106,27 +108,12 @@ def _specifications(names: Sequence[str], settings: Sequence[str]) -> "list[Spec
 
 def _specification(name: str, settings: Sequence[str]) -> "Specification":
     from decmesh.acceptance.specification import Specification, reject_resolved
-    from decmesh.metrics.injected.program_faults import unchecked_fault_notes
-    from decmesh.scenario.load import load, resolved
-    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
-    from decmesh.scenario.messages.stimulus_notes import stimulus_notes
-    from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
-    from decmesh.scenario.overruns import late_overrun_notes
-    from decmesh.scenario.reading import read_scenario
-    from decmesh.scenario.requirements import requirement_notes
+    from decmesh.scenario.prepare import prepare
 
     reject_resolved(name)
-    scenario = load(name, list(settings), lambda _source: False)
-    notes = (*replaced_list_notes(name, settings), *stimulus_notes(scenario))
-    unchecked = unchecked_fault_notes(scenario, ((e.tick, e.command) for e in scenario.events))
-    late = late_overrun_notes(scenario)
-    for note in (*notes, *late, *requirement_notes(scenario.requirements), *unchecked):
-        log(note)
-    source = read_scenario(name)
-    resolved(source, settings, lambda _source: False)  # Applies the settings to the tables.
-    for note in unused_key_notes(source.tree, () if scenario.rig.commands else IN_PROCESS):
-        log(note)
-    return Specification(name, source, is_edited=bool(settings))
+    prepared = prepare(name, settings, TEST)
+    log_notes(prepared.notes)
+    return Specification(name, prepared.written, is_edited=bool(settings))
 
 
 def _protect_inputs(specs: "Sequence[Specification]", junit: Path | None) -> None:

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from decmesh.cli.options.parts_option import PartsOption
-from decmesh.cli.terminal import JsonOption, SetOption, log, print_json
-from decmesh.cli.unused_keys import note_unused_keys
+from decmesh.cli.terminal import JsonOption, SetOption, log_notes, print_json
 from decmesh.failure import FailedError
+from decmesh.scenario.uses import TUNE
 from protocol.process.exit_codes import ExitCode
 from protocol.process.scenario_loader import is_resolved
 from protocol.process.shell import set_options
@@ -124,22 +124,15 @@ def _read_module(scenario: Scenario, option: str) -> Attach:
 
 def _read_tunable(name: str, settings: list[str]) -> "tuple[WrittenScenario, Scenario]":
     """Read a scenario, apply `--set` and validate it. Raises `ScenarioError` or `FailedError`."""
-    from decmesh.scenario.load import resolved
-    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
-    from decmesh.scenario.reading import read_scenario
+    from decmesh.scenario.prepare import prepare
 
     if is_resolved(name):
         raise ScenarioError(f"{name}: a resolved scenario cannot be tuned; use its TOML file")
-    try:
-        source = read_scenario(name)
-        scenario = resolved(source, settings)  # This writes the settings into `source.tree`.
-    except RecursionError as error:
-        raise ScenarioError(f"{name}: tables or arrays are nested too deeply") from error
+    prepared = prepare(name, settings, TUNE)
+    scenario = prepared.scenario
     if scenario.realtime is not None:
         options = set_options(lockstep_overrides(scenario.rig.transport))
         line = f"{name}: tuning does not support realtime mode; add {options}"
         raise FailedError(ExitCode.BAD_INPUT, line)
-    for note in replaced_list_notes(name, settings):
-        log(note)
-    note_unused_keys(name, settings, in_process=False, tests_requirements=False)
-    return source, scenario
+    log_notes(prepared.notes)
+    return prepared.written, scenario

@@ -29,7 +29,13 @@ from decmesh.scenario.module_file import read_module
 from decmesh.scenario.option_setting import OptionSetting
 from decmesh.scenario.optional_packages import check_engine_package
 from decmesh.scenario.parents import structure_from
-from decmesh.scenario.reading import WrittenScenario, explain_error, read_scenario, resolve_paths
+from decmesh.scenario.reading import (
+    TOO_DEEP,
+    WrittenScenario,
+    explain_error,
+    read_scenario,
+    resolve_paths,
+)
 from decmesh.scenario.schema.board_tables import (
     clock_spec,
     motor_spec,
@@ -125,10 +131,7 @@ def load(
                 f"{source}: a resolved scenario cannot be changed; {flag} needs a TOML file"
             )
         return scenario_loader.load(source, [])
-    try:
-        return resolved(read_scenario(source), overrides or [], may_import)
-    except RecursionError as error:
-        raise ScenarioError(f"{source}: tables or arrays are nested too deeply") from error
+    return resolved(read_scenario(source), overrides or [], may_import)
 
 
 def resolved(
@@ -144,6 +147,8 @@ def resolved(
     """
     try:
         return _validate_and_resolve(source, overrides, may_import)
+    except RecursionError as error:  # Only a setting or a script can nest tables this deeply.
+        raise ScenarioError(f"{source.path}: {TOO_DEEP}") from error
     except ScenarioError as error:
         message = explain_error(error, source.path)
         message = attributed(message, source.path, source.tree, overrides, assigned)

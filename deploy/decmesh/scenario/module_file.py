@@ -71,7 +71,7 @@ def read_module(source: str | dict[str, Any], tick_ms: float, folders: Sequence[
         raise ModuleError(f"{path}: {explain_error(error, path)}") from error
     except OSError as error:
         raise ModuleError(f"{path}: cannot be read: {error.strerror}") from error
-    except (ValueError, RecursionError) as error:
+    except ValueError as error:
         raise ModuleError(f"{path}: invalid TOML: {error}") from error
 
 

@@ -16,10 +16,7 @@ def overrun_series(clock: ClockSpec) -> Iterator[range]:
 
 
 def late_overrun_notes(scenario: Scenario) -> Iterator[str]:
-    """Yield one line if overruns are not before the end of the run.
-
-    Only commands print it. As a Python warning, it would stop programs that run with `-W error`.
-    """
+    """Yield one line if overruns are not before the end of the run."""
     run = scenario.run
     late = [
         (tick, board.joint)

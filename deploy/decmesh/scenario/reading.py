@@ -42,6 +42,9 @@ FREE_FOOT = frozenset({"biped", "survivor", "testbed"})
 EXTENDS_MAX = 8
 FILE_BYTES_MAX = 4 << 20
 KEY_PARTS_MAX = 32
+DEPTH_MAX = 100
+"""Copying and merging tables is recursive. No valid key is nested nearly as deeply as this."""
+TOO_DEEP = "tables or arrays are nested too deeply"
 _PART = r"""(?:[A-Za-z0-9_-]++|"[^"\n]*+"|'[^'\n]*+')[ \t]*+\.[ \t]*+"""
 _LONG_KEY = re.compile(f"(?<![A-Za-z0-9_-])(?:{_PART}){{{KEY_PARTS_MAX}}}")
 """A dotted key with too many parts. Possessive quantifiers prevent backtracking."""
@@ -163,9 +166,26 @@ def read_toml(path: Path) -> dict[str, Any]:
         raise ScenarioError(f"{path}: cannot be read: {error}") from error
     if _LONG_KEY.search(plain_syntax(text)):  # Parsing time is quadratic in its parts.
         raise ScenarioError(f"{path}: a dotted key has more than {KEY_PARTS_MAX} parts")
-    tree = parse_pasted(text)
+    try:
+        tree = parse_pasted(text)
+    except RecursionError as error:
+        raise ScenarioError(f"{path}: {TOO_DEEP}") from error
+    if _is_too_deep(tree):
+        raise ScenarioError(f"{path}: {TOO_DEEP}")
     mark_saved_rules(tree, text)
     return tree
+
+
+def _is_too_deep(tree: dict[str, Any]) -> bool:
+    level: list[Any] = [tree]
+    for _ in range(DEPTH_MAX):
+        level = [
+            child
+            for node in level
+            for child in (node.values() if isinstance(node, dict) else node)
+            if isinstance(child, dict | list)
+        ]
+    return bool(level)
 
 
 def explain_error(error: Exception, path: Path) -> str:

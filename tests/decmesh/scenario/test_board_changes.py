@@ -10,9 +10,9 @@ import pytest
 
 import decmesh
 from decmesh.scenario.load import load
-from decmesh.scenario.messages.replaced_lists import replaced_list_notes
 from decmesh.scenario.reading import tree_of
 from protocol.robot.scenario import ScenarioError
+from tests.file_notes import notes_on_files
 
 PLANAR = ("*", "ankle", "knee", "hip")
 SIDED = ("left_knee", "right_hip", "hip_roll", "left_ankle_roll")
@@ -206,12 +206,12 @@ def test_a_saved_path_starts_at_the_file_unless_it_would_lose_its_target(
 def test_a_list_names_the_boards_that_it_drops():
     write("my.toml", LONE_HIP)
     for file in ("my.toml", write("top.toml", "[board.hip]\nimu = true", "my.toml")):
-        (note,) = replaced_list_notes(file)
+        (note,) = notes_on_files(file)
         assert all(part in note for part in ("my.toml", "paper", "ankle, knee;", "[board.hip]"))
         with pytest.warns(UserWarning, match="ankle, knee") as caught:
             assert len(decmesh.Scenario(file).tables["board"]) == 1
         assert [warning.filename for warning in caught] == [__file__]
-    (note,) = replaced_list_notes("paper", ['board=[{joint="hip"}]'])
+    (note,) = notes_on_files("paper", ['board=[{joint="hip"}]'])
     assert "--set board.hip." in note
 
 
@@ -223,6 +223,6 @@ def test_an_incomplete_list_also_shows_the_other_form():
 def test_a_list_of_the_same_joints_gets_no_note():
     write("pole.toml", LONE_HIP, "")
     for file in (write("a.toml", LONE_HIP, "pole.toml"), write("b.toml", "[board.hip]\nimu=true")):
-        assert not list(replaced_list_notes(file))
+        assert not notes_on_files(file)
         with warnings.catch_warnings(action="error"):
             decmesh.Scenario(file)

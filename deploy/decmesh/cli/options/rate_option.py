@@ -4,16 +4,20 @@ import math
 import re
 from bisect import bisect_left
 from collections.abc import Callable, Sequence
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from decmesh.cli.terminal import log
 from decmesh.scenario.option_setting import OptionSetting
 from decmesh.scenario.ticks import period_ticks
+from decmesh.scenario.uses import RUN
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.loop_rates import rate_text
-from protocol.robot.scenario import Scenario, ScenarioError
+from protocol.robot.scenario import ScenarioError
+
+if TYPE_CHECKING:
+    from decmesh.scenario.prepare import Prepared
 
 RATE_HZ_MAX = 10_000.0
 LISTED_MAX = 6
@@ -29,24 +33,24 @@ RateOption = Annotated[
 ]
 
 
-def load_at_rate(source: str, overrides: Sequence[str], rate_hz: float) -> Scenario:
+def load_at_rate(source: str, overrides: Sequence[str], rate_hz: float) -> "Prepared":
     """Load a scenario in realtime mode. Only a board's own `--set` overrides the rate.
 
     Raises `ScenarioError`.
     """
-    from decmesh.scenario.load import load
+    from decmesh.scenario.prepare import prepare
 
     if is_resolved(source):
         raise ScenarioError(f"{source}: a resolved scenario cannot be changed; --rate needs TOML")
     tick_ms = _tick_ms(source, overrides)
 
-    def load_period(ticks: int) -> Scenario:
+    def load_period(ticks: int) -> "Prepared":
         rate = f"rate_hz={1e3 / (ticks * tick_ms)!r}"
         boards, *others = (
             OptionSetting.of(f"--rate {rate_hz:g}", setting)
             for setting in (f"board.*.{rate}", f"realtime.{rate}", "run.mode=realtime")
         )
-        return load(source, [boards, *overrides, *others])
+        return prepare(source, [boards, *overrides, *others], RUN)
 
     shortest = max(math.ceil(1e3 / (RATE_HZ_MAX * tick_ms) - 1e-9), 1)
     if not 0.0 < rate_hz <= RATE_HZ_MAX:
@@ -58,12 +62,12 @@ def load_at_rate(source: str, overrides: Sequence[str], rate_hz: float) -> Scena
         )
     else:
         try:
-            scenario = load_period(ticks)
+            prepared = load_period(ticks)
         except ScenarioError as error:
             problem = str(error).splitlines()[0].partition(": ")[2].partition("; ")[0]
         else:
             _note_board_rates(overrides, rate_hz)
-            return scenario
+            return prepared
     load_period(shortest)  # An error at the highest rate is not caused by the option.
     periods = range(shortest, _longest_period(load_period, shortest) + 1)
     rates = [rate_text(1e3 / (n * tick_ms)) for n in (*periods[:LISTED_MAX], periods[-1])]
@@ -98,7 +102,7 @@ def _tick_ms(source: str, overrides: Sequence[str]) -> float:
         return 1.0
 
 
-def _longest_period(load_period: Callable[[int], Scenario], shortest: int) -> int:
+def _longest_period(load_period: Callable[[int], object], shortest: int) -> int:
     """Return the longest valid period in ticks. Every limit is an upper bound on the period."""
 
     def is_invalid(ticks: int) -> bool:

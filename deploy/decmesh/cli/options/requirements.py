@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from decmesh.failure import FailedError
+from decmesh.scenario.uses import INSPECT
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import Scenario
 
@@ -83,11 +84,11 @@ def with_require_setting(
 
     Validates all requirements. Raises `typer.BadParameter` or `ScenarioError`.
     """
-    from decmesh.scenario.load import load
+    from decmesh.scenario.prepare import prepare
     from decmesh.scenario.writing import inline
 
     settings = list(settings or ())
-    scenario = required(load(source, settings, lambda _source: False), require, recorded=False)
+    scenario = required(prepare(source, settings, INSPECT).scenario, require, recorded=False)
     return [*settings, f"require={inline(list(scenario.requirements))}"] if require else settings
 
 

@@ -5,20 +5,23 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from decimal import Decimal
-from typing import Annotated, Any, NamedTuple
+from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
 import typer
 
 from decmesh.cli.options.quantities import parse_share
 from decmesh.cli.terminal import log
 from decmesh.scenario.link_delays import LinkTiming
-from decmesh.scenario.messages.link_overrides import link_override_notes, override_times
+from decmesh.scenario.messages.link_overrides import override_times
 from decmesh.scenario.option_setting import OptionSetting
 from protocol.process.durations import exact_seconds
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.link_traces import written_events
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import all_pairs
+
+if TYPE_CHECKING:
+    from decmesh.scenario.prepare import Prepared
 
 DurationOption = Annotated[
     str | None, typer.Option(metavar="TIME", help="Simulated time, e.g. 1, 1.5s or 200ms.")
@@ -136,14 +139,14 @@ def note_overridden_pace(pace: float | str | None, settings: Sequence[str] | Non
 
 
 def load_with_shortcuts(
-    load: Callable[[str, list[str]], Scenario],
+    load: "Callable[[str, list[str]], Prepared]",
     source: str,
     shortcuts: Sequence[Shortcut],
     settings: Sequence[str],
     *,
     is_test: bool = False,
-) -> Scenario:
-    """Load a scenario, and print a note for each fault that it drops or weakens.
+) -> "Prepared":
+    """Prepare a scenario, and print a note for each option that is overridden or weakens a fault.
 
     If a shortcut and the scenario's events weaken each other, or `settings` weaken a shortcut and
     leave it no link, a test (`is_test`, or a scenario with requirements) could pass by mistake, and
@@ -151,9 +154,8 @@ def load_with_shortcuts(
 
     Raises `typer.BadParameter`, or a `ScenarioError` that names the options instead of their keys.
     """
-    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
-
-    scenario = load(source, with_shortcuts(source, shortcuts, settings))
+    prepared = load(source, with_shortcuts(source, shortcuts, settings))
+    scenario = prepared.scenario
     _check_links(shortcuts, source, scenario, settings)
     cut_off = list(_duration_notes(shortcuts, source, scenario))
     if is_test or scenario.requirements:
@@ -162,11 +164,10 @@ def load_with_shortcuts(
         for line in _replaced_notes(shortcuts, scenario, settings, only_milder=True):
             raise typer.BadParameter(f"{line}, so a pass would prove too little; {SETTING_FIX}")
     without_effect = _replaced_notes(shortcuts, scenario, settings)
-    overridden = (*_override_notes(shortcuts, scenario), *link_override_notes(scenario, settings))
-    for note in (*replaced_list_notes(source, settings), *without_effect, *cut_off, *overridden):
+    for note in (*without_effect, *cut_off, *_override_notes(shortcuts, scenario)):
         log(note)
     note_overridden(settings)
-    return scenario
+    return prepared
 
 
 def _check_links(

@@ -17,6 +17,7 @@ from decmesh.metrics.injected.history import FaultHistory
 from decmesh.metrics.injected.obstacles import Effects, Obstacle, link_fault_name
 from decmesh.metrics.injected.unplugs import Timeline, abandoned_unplugs, unplug_ticks
 from decmesh.recording.leader_events import named_events
+from decmesh.scenario.messages.fault_notes import unfinished_fault_notes
 from protocol.process.streams import one_line
 from protocol.robot.body_changes import BodyCommand, Refit
 from protocol.robot.event_text import EventFormatter
@@ -31,7 +32,7 @@ from protocol.robot.events import (
     Unplug,
 )
 from protocol.robot.leader_events import LeaderEvent
-from protocol.robot.link_traces import LinkTraces, written_events
+from protocol.robot.link_traces import LinkTraces
 from protocol.robot.modules import Attach, ModuleRejection
 from protocol.robot.scenario import Scenario, ScenarioEvent
 from protocol.robot.sensors import ALL
@@ -163,23 +164,6 @@ def event_warnings(scenario: Scenario) -> Iterator[str]:
     if len(lines) > PREDICTED_MAX:
         yield f"{len(lines) - PREDICTED_MAX:,} more events are lost"
     yield from unfinished_fault_notes(scenario)
-
-
-def unfinished_fault_notes(scenario: Scenario) -> Iterator[str]:
-    """Yield one line if timed faults end after the run; one that ends with the run is intended."""
-    ticks = scenario.run.ticks
-    ends = [
-        event
-        for event in written_events(scenario)
-        if event.tick > ticks and isinstance(event.command, LinkChange)
-    ]
-    if ends:
-        more = f" and {len(ends) - 1:,} more" if len(ends) > 1 else ""
-        yield (
-            f"a timed fault outlasts the run of {ticks * scenario.run.tick_s:.10g} s, so its end"
-            " will not be executed:"
-            f" {event_name(EventFormatter.from_scenario(scenario), ends[0])}{more}"
-        )
 
 
 def _expected_effects(command: Event) -> Iterator[Event]:

@@ -14,7 +14,7 @@ from pydantic import TypeAdapter
 
 from decmesh.scenario.board_changes import BOARD
 from decmesh.scenario.messages.pasted_text import plain_syntax
-from decmesh.scenario.reading import SCENARIOS, extended, read_layers, tree_of
+from decmesh.scenario.reading import SCENARIOS, extended
 from decmesh.scenario.requirements import normalised
 from decmesh.scenario.schema.event_tables import (
     AnyEvent,
@@ -23,8 +23,9 @@ from decmesh.scenario.schema.event_tables import (
 )
 from decmesh.scenario.settings import SAME_EVENTS, joints_of, value_of
 from decmesh.scenario.user_code.precedence import precedence_notes
-from protocol.process.scenario_loader import is_resolved
 
+Layers = Sequence[tuple[Path | None, dict[str, Any]]]
+"""The own tables of each file, base first, and then those of settings, which have no path."""
 EXPLAINED_HEADER = "# The smallest failing scenario that decmesh explain found.\n"
 JOINTS_SHOWN = 8
 _EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent, config={"defer_build": True})
@@ -67,25 +68,37 @@ LISTS: dict[str, tuple[str, Callable[[Any], object]]] = {
 """By key: the name of an entry, and a function that makes its equivalent spellings equal."""
 
 
-def replaced_list_notes(source: str, settings: Sequence[str] = ()) -> Iterator[str]:
-    """Yield a line for each list that drops inherited entries. Raises `ScenarioError`."""
-    if is_resolved(source):
+def setting_layers(settings: Sequence[str]) -> Layers:
+    """Return a layer for each setting that replaces a whole list."""
+    pairs = (setting.partition("=")[::2] for setting in settings)
+    return [
+        _list_layer(name, value_of(text.strip()))
+        for key, text in pairs
+        if (name := plain_syntax(key).strip()) in (BOARD, *LISTS)
+    ]
+
+
+def assigned_layers(keys: Sequence[str], tree: dict[str, Any]) -> Layers:
+    """Return a layer for each list among the keys that a script has set in `tree`."""
+    return [_list_layer(key, tree.get(key)) for key in keys if key in (BOARD, *LISTS)]
+
+
+def _list_layer(key: str, value: object) -> tuple[None, dict[str, Any]]:
+    return None, {key: value if isinstance(value, list) else []}
+
+
+def replaced_list_notes(sources: Layers, tree: dict[str, Any]) -> Iterator[str]:
+    """Yield a line for each list that drops inherited entries. `tree` is the merged result."""
+    if not (files := [(path, own) for path, own in sources if path is not None]):
         return
-    files = read_layers(source)
-    yield from precedence_notes(files, tree_of(source, settings))
-    layers = [_Layer(*file) for file in files]
-    for key, _, text in (setting.partition("=") for setting in settings):
-        if (name := plain_syntax(key).strip()) in (BOARD, *LISTS):
-            value = value_of(text.strip())
-            layers.append(_Layer(None, {name: value if isinstance(value, list) else []}))
+    yield from precedence_notes(files, tree)
+    layers = [_Layer(*source) for source in sources]
     yield from dropped_board_notes(layers)
     for key in LISTS:
         yield from _notes(key, layers)
 
 
-def dropped_board_notes(
-    files: Sequence[tuple[Path | None, dict[str, Any]]], *, only_partial: bool = False
-) -> Iterator[str]:
+def dropped_board_notes(files: Layers, *, only_partial: bool = False) -> Iterator[str]:
     """Yield a line for each list of boards that drops inherited ones. `files` starts with the base.
 
     With `only_partial`, a list must also repeat an inherited joint, as if to change that board.

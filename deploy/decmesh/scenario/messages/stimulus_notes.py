@@ -1,10 +1,8 @@
-"""Notes on measured inputs whose effect may surprise: reported by `check`, runs and studies."""
+"""Notes on stimulus files whose effect may surprise."""
 
 from collections.abc import Iterator
 from math import degrees
 
-from decmesh.scenario.messages.body_notes import body_notes
-from decmesh.scenario.messages.link_notes import link_notes
 from protocol.robot.events import Tilt, Translation, Wrench
 from protocol.robot.scenario import Scenario
 from protocol.robot.stimuli import AbsolutePoints, Points
@@ -14,9 +12,7 @@ NEGLIGIBLE = 0.01
 
 
 def stimulus_notes(scenario: Scenario) -> Iterator[str]:
-    """Yield the notes on the body, links, offset support motions and unscaled force files."""
-    yield from body_notes(scenario)
-    yield from link_notes(scenario)
+    """Yield the notes on offset support motions and unscaled force files."""
     for event in scenario.events:
         command, at = event.command, f"at {event.tick * scenario.run.tick_s:g} s"
         if isinstance(command, Wrench) and isinstance(command.stimulus, AbsolutePoints):

@@ -8,8 +8,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from decmesh.launch.emulation import reject_serial_chips
-from decmesh.scenario.load import load
 from decmesh.scenario.messages.unused_keys import FIRMWARE_ONLY, notes_of, written_tables
+from decmesh.scenario.prepare import prepare
+from decmesh.scenario.uses import CONVERT
 from module_agent.firmware.config import BoardConfig, board_config
 from module_agent.step.engines import firmware_file
 from protocol.robot.scenario import Scenario, ScenarioError
@@ -45,7 +46,7 @@ def find_step_firmware(path: Path, params: Mapping[str, str]) -> StepFirmware:
     if path.suffix not in SCENARIO_SUFFIXES:
         overrides.insert(0, f"board.*.source={json.dumps(name, ensure_ascii=False)}")
         name = SOURCE_SCENARIO
-    scenario = load(name, overrides)
+    scenario = prepare(name, overrides, CONVERT).scenario
     _check_boards(scenario)
     firmware_file(board_config(scenario, scenario.joints[0]))
     broadcast = scenario.bus is not None and scenario.bus.broadcast
@@ -55,7 +56,7 @@ def find_step_firmware(path: Path, params: Mapping[str, str]) -> StepFirmware:
 @lru_cache(maxsize=16)
 def first_board(firmware: StepFirmware) -> BoardConfig:
     """Return the configuration of the scenario's first board. Raises `ScenarioError`."""
-    scenario = load(firmware.scenario, list(firmware.overrides))
+    scenario = prepare(firmware.scenario, firmware.overrides, CONVERT).scenario
     if scenario.digest.hex() != firmware.digest:
         raise ScenarioError("its files have changed during the measurement; repeat the command")
     return board_config(scenario, scenario.joints[0])

@@ -15,7 +15,7 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Any
 
-from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
+from decmesh.scenario.notes import key_notes
 from decmesh.scenario.settings import (
     ALL_LINKS,
     LINK,
@@ -25,7 +25,7 @@ from decmesh.scenario.settings import (
     protocol_key,
     value_of,
 )
-from decmesh.scenario.specification import specification_notes
+from decmesh.scenario.uses import STUDY
 from decmesh.studies.study.design import DesignError, KeyGroup, Point, ValueRange, VariedKey
 from decmesh.studies.study.source import StudySource, load_source, tables_of, written
 from module_agent.firmware.config import Source
@@ -213,7 +213,7 @@ class _EffectCheck:
         for point in {(), *(tuple(point.items()) for point in self._points)}:
             if self._digest(settings, point) is not None:
                 tables = tables_of(self._source, self._order.for_point(dict(point)))
-                notes.append([*unused_key_notes(tables, IN_PROCESS), *specification_notes(tables)])
+                notes.append([*map(str, key_notes(tables, STUDY))])
         return [note for note in next(iter(notes), ()) if all(note in other for other in notes)]
 
     def _cause_of(self, key: str) -> str:

@@ -3,11 +3,13 @@
 from collections.abc import Sequence
 from copy import deepcopy
 
-from decmesh.scenario.load import load, resolved
 from decmesh.scenario.messages.unused_keys import Table, written_tables
+from decmesh.scenario.prepare import Draft, prepare
 from decmesh.scenario.reading import WrittenScenario, read_scenario
 from decmesh.scenario.settings import apply_setting, in_applicable_order
 from decmesh.scenario.user_code.controllers import MayImport
+from decmesh.scenario.uses import IN_PROCESS_RUN
+from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import Scenario
 
 StudySource = str | WrittenScenario
@@ -32,6 +34,6 @@ def load_source(
     source: StudySource, settings: Sequence[str], may_import: MayImport = lambda _source: True
 ) -> Scenario:
     """Resolve a scenario with `--set` options. Raises `ScenarioError`."""
-    if isinstance(source, str):
-        return load(source, list(settings), may_import)
-    return resolved(written(source), settings, may_import)
+    # A draft without layers saves reading the files twice for each point.
+    draft = source if isinstance(source, str) and is_resolved(source) else Draft(written(source))
+    return prepare(draft, settings, IN_PROCESS_RUN, may_import).scenario

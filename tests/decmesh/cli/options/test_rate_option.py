@@ -15,12 +15,15 @@ def periods(scenario):
 
 
 def test_the_default_rate_gives_the_same_digest_as_realtime():
-    assert load_at_rate("paper", [], 500.0).digest == load("paper", ["run.mode=realtime"]).digest
+    assert (
+        load_at_rate("paper", [], 500.0).scenario.digest
+        == load("paper", ["run.mode=realtime"]).digest
+    )
 
 
 def test_only_a_setting_of_the_command_line_overrides_the_rate():
-    assert periods(load_at_rate("paper", ["board.hip.rate_hz=100"], 333.3)) == [3, 3, 10]
-    assert periods(load_at_rate("paper", ["run.tick_ms=0.5"], 2000.0)) == [1, 1, 1]
+    assert periods(load_at_rate("paper", ["board.hip.rate_hz=100"], 333.3).scenario) == [3, 3, 10]
+    assert periods(load_at_rate("paper", ["run.tick_ms=0.5"], 2000.0).scenario) == [1, 1, 1]
 
 
 @pytest.mark.slow
@@ -33,8 +36,8 @@ def test_an_invalid_rate_lists_the_valid_ones(rate_hz):
 @pytest.mark.slow
 @pytest.mark.parametrize("setting", ["election.period_s=0.05", "election.enabled=false"])
 def test_the_lowest_suggested_rate_is_the_lowest_that_loads(setting):
-    lowest_hz = lowest_rate_hz(load_at_rate("paper", [setting], 500.0))
-    longest = max(periods(load_at_rate("paper", [setting], lowest_hz)))
+    lowest_hz = lowest_rate_hz(load_at_rate("paper", [setting], 500.0).scenario)
+    longest = max(periods(load_at_rate("paper", [setting], lowest_hz).scenario))
     with pytest.raises(ScenarioError, match="valid rates"):
         load_at_rate("paper", [setting], 1000.0 / (longest + 1))
 

@@ -1,6 +1,7 @@
 """`--duration`, `--loss` and `--delay`, and the scenarios that `run` and `scenarios` offer."""
 
 import re
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -14,16 +15,19 @@ from decmesh.cli.options.run_shortcuts import (
     parse_shortcuts,
 )
 from decmesh.cli.scenarios import named_scenario
-from decmesh.cli.unused_keys import note_unused_keys
 from decmesh.scenario.load import load
+from decmesh.scenario.prepare import prepare
 from decmesh.scenario.reading import available
+from decmesh.scenario.uses import RUN
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import Scenario, ScenarioError
+
+for_run = partial(prepare, use=RUN)
 
 
 def loaded(source: str, *settings: str, **options: str) -> Scenario:
     shortcuts = parse_shortcuts(*map(options.get, ("duration", "loss", "delay")))
-    return load_with_shortcuts(load, source, shortcuts, settings)
+    return load_with_shortcuts(for_run, source, shortcuts, settings).scenario
 
 
 @pytest.mark.parametrize(
@@ -160,12 +164,12 @@ def test_an_unknown_scenario_cannot_be_printed() -> None:
 def test_an_option_that_weakens_a_test_is_rejected(event, options, is_weakened, require, tmp_path):
     file = tmp_path / "test.toml"
     file.write_text(f'extends = "paper"\n{require}\n[[event]]\nat_s = 1\n{event}\n')
-    arguments = load, str(file), parse_shortcuts(*options), []
+    arguments = for_run, str(file), parse_shortcuts(*options), []
     if is_weakened:
         with pytest.raises(typer.BadParameter, match="a pass would prove too little"):
             load_with_shortcuts(*arguments, is_test=not require)
     else:
-        assert load_with_shortcuts(*arguments, is_test=not require).events
+        assert load_with_shortcuts(*arguments, is_test=not require).scenario.events
 
 
 def test_a_shortened_run_with_events_gets_a_note(capsys: pytest.CaptureFixture[str]) -> None:
@@ -189,9 +193,8 @@ def test_link_faults_need_links(capsys: pytest.CaptureFixture[str]) -> None:
             loaded("dec-pendulum", **options)
     loaded("dec-pendulum", loss="0", delay="0")
     assert capsys.readouterr().err == ""
-    loaded("dec-pendulum", "link.loss=1")
-    note_unused_keys("dec-pendulum", ["link.loss=1"], in_process=False)
-    assert "link is not used" in capsys.readouterr().err
+    (note,) = for_run("dec-pendulum", ["link.loss=1"]).notes
+    assert "link is not used" in note
 
 
 @pytest.mark.parametrize(
@@ -232,7 +235,7 @@ def test_an_option_that_settings_override_on_every_link_is_reported(
 ):
     links = zip(("knee-hip", "ankle-knee"), values, strict=False)
     settings = ["run.tick_ms=0.5", *(f"link.{link}.{key}={value}" for link, value in links)]
-    arguments = load, "paper", parse_shortcuts(*options), settings
+    arguments = for_run, "paper", parse_shortcuts(*options), settings
     load_with_shortcuts(*arguments)
     assert ("has no effect" in capsys.readouterr().err) == has_note
     if is_weakened:

@@ -7,13 +7,13 @@ import pytest
 from typer.testing import CliRunner
 
 from decmesh.cli.application import app
-from decmesh.cli.options.run_shortcuts import load_with_shortcuts
-from decmesh.scenario.load import load
-from decmesh.scenario.messages.replaced_lists import replaced_list_notes
+from decmesh.scenario.prepare import prepare
 from decmesh.scenario.reading import available, read_scenario
+from decmesh.scenario.uses import RUN
 from decmesh.tolerance.plans.faults import Plan
 from decmesh.tolerance.plans.subject import Subject
 from tests.commands import decmesh
+from tests.file_notes import notes_on_files
 
 LOSS = 'event=[{at_s=1,do="loss",loss=0.001}]'
 
@@ -25,7 +25,7 @@ def _in_empty_folder(tmp_path, monkeypatch):
 
 def notes(base, text="", *settings):
     Path("my.toml").write_text(f'extends = "{base}"\n{text}\n')
-    return list(replaced_list_notes("my.toml", settings))
+    return notes_on_files("my.toml", settings)
 
 
 def test_the_note_names_the_file_that_lists_the_events():
@@ -53,7 +53,7 @@ def test_clearing_keeping_and_editing_get_no_note():
 
 
 def test_no_built_in_scenario_gets_a_note():
-    assert not [note for name in available(emulated=True) for note in replaced_list_notes(name)]
+    assert not [note for name in available(emulated=True) for note in notes_on_files(name)]
 
 
 def test_a_finding_gets_no_note():
@@ -62,12 +62,12 @@ def test_a_finding_gets_no_note():
     source.tree["link"].append({"loss": 0.5, "protected": True})
     Path("finding.toml").write_text(Subject(source, 1.0).file_text(Plan(()), Path()))
     assert 'extends = "storm"' in Path("finding.toml").read_text()
-    assert not list(replaced_list_notes("finding.toml"))
+    assert not notes_on_files("finding.toml")
 
 
-def test_run_prints_the_note(capsys):
-    load_with_shortcuts(load, "hotplug-limp", [], [LOSS])
-    assert "replace 2 events of hotplug-limp" in capsys.readouterr().err
+def test_a_run_gets_the_note():
+    (note,) = prepare("hotplug-limp", [LOSS], RUN).notes
+    assert "replace 2 events of hotplug-limp" in note
 
 
 @pytest.mark.slow

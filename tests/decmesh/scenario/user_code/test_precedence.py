@@ -7,7 +7,7 @@ import pytest
 import decmesh
 from decmesh.launch.emulation import firmware_notes
 from decmesh.scenario.load import load
-from decmesh.scenario.messages.replaced_lists import replaced_list_notes
+from tests.file_notes import notes_on_files
 
 LAW = """#include "decmesh_servo.h"
 float torque_nm(const decmesh_config *config, const decmesh_servo_input *seen) {
@@ -50,10 +50,10 @@ def test_a_law_in_c_is_the_one_beside_the_file_that_names_it(key):
 
 
 def test_a_python_module_that_hides_the_one_of_the_base_is_named():
-    (note,) = replaced_list_notes(chain('controller.knee = "agent:A"', ""))
+    (note,) = notes_on_files(chain('controller.knee = "agent:A"', ""))
     assert "child/agent.py" in note
     assert "base/agent.py" in note
-    assert not list(replaced_list_notes(chain("", 'controller.knee = "agent:A"')))
+    assert not notes_on_files(chain("", 'controller.knee = "agent:A"'))
 
 
 BOTH_SIDES = 'board.left_knee.controller = "agent:A"\nboard.right_knee.controller = "agent:A"'
@@ -88,10 +88,10 @@ def test_an_overridden_controller_makes_the_run_inconclusive():
 
 def test_a_value_for_both_legs_that_one_does_not_get_is_named():
     base, change = "board.left_knee.servo.kd_s = 0.03", "board.knee.servo.kd_s=0.09"
-    (note,) = replaced_list_notes(chain(base, change, "biped"))
+    (note,) = notes_on_files(chain(base, change, "biped"))
     assert "board.left_knee.servo.kd_s" in note
-    assert list(replaced_list_notes("base/r.toml", [change])) == [note]
-    assert not list(replaced_list_notes(chain(change, base, "biped")))
+    assert notes_on_files("base/r.toml", [change]) == [note]
+    assert not notes_on_files(chain(change, base, "biped"))
 
 
 @pytest.mark.slow

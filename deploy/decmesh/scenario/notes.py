@@ -1,0 +1,92 @@
+"""All notes on a valid scenario. A note that is listed here reaches every entry point.
+
+A note changes no result and no exit code. Commands print it, and `check` lists it as a warning. The
+Python API logs it, unless its topic has always been a Python warning there. So a new note does not
+belong to `KEYS`, `CLAIMS`, `INPUTS`, `OVERRIDES` or `REQUIREMENTS`: it would stop a program that
+runs with `-W error`.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Self
+
+from decmesh.scenario.messages.body_notes import body_notes
+from decmesh.scenario.messages.encoder_notes import encoder_notes
+from decmesh.scenario.messages.fault_notes import unchecked_fault_notes, unfinished_fault_notes
+from decmesh.scenario.messages.link_notes import link_notes
+from decmesh.scenario.messages.link_overrides import link_override_notes
+from decmesh.scenario.messages.replaced_lists import (
+    Layers,
+    dropped_board_notes,
+    replaced_list_notes,
+)
+from decmesh.scenario.messages.stimulus_notes import stimulus_notes
+from decmesh.scenario.messages.unused_keys import (
+    IN_PROCESS,
+    WITHOUT_REQUIREMENTS,
+    Table,
+    Unused,
+    unused_key_notes,
+)
+from decmesh.scenario.overruns import late_overrun_notes
+from decmesh.scenario.requirements import requirement_notes
+from decmesh.scenario.specification import specification_notes
+from decmesh.scenario.user_code.precedence import precedence_notes
+from decmesh.scenario.uses import Execution, Topic, Use
+from protocol.robot.scenario import Scenario
+
+
+class Note(str):
+    """One line for the user, with its topic."""
+
+    __slots__ = ("topic",)
+    topic: Topic
+
+    @classmethod
+    def each_of(cls, topic: Topic, *groups: Iterable[str]) -> Iterator[Self]:
+        """Yield a note for each line of the groups."""
+        for note in (cls(line) for lines in groups for line in lines):
+            note.topic = topic
+            yield note
+
+
+def file_notes(layers: Layers, tables: Table) -> Iterator[Note]:
+    """Yield the notes on inherited values that a file or a setting drops or cannot change."""
+    return Note.each_of(Topic.FILES, replaced_list_notes(layers, dict(tables)))
+
+
+def board_notes(layers: Layers, tables: Table) -> Iterator[str]:
+    """Yield those `file_notes` that concern boards. They do not need valid tables."""
+    files = [(path, own) for path, own in layers if path is not None]
+    yield from dropped_board_notes(layers)
+    yield from precedence_notes(files, dict(tables))
+
+
+def key_notes(tables: Table, use: Use, *, has_programs: bool = False) -> Iterator[Note]:
+    """Yield the notes on stated keys that the scenario itself or the caller leaves unused."""
+    runs = use.execution is not Execution.NONE
+    by_caller: list[Unused] = []
+    if use.execution is Execution.IN_PROCESS or (
+        use.execution is Execution.AS_NEEDED and not has_programs
+    ):
+        by_caller += IN_PROCESS
+    if runs and not use.tests_requirements:
+        by_caller += WITHOUT_REQUIREMENTS
+    yield from Note.each_of(Topic.KEYS, unused_key_notes(tables, by_caller))
+    if runs and not use.tests_claims:
+        yield from Note.each_of(Topic.CLAIMS, specification_notes(tables))
+
+
+def run_notes(scenario: Scenario, settings: Sequence[str], use: Use) -> Iterator[Note]:
+    """Yield the notes on a run of a resolved scenario, to which `settings` have been applied."""
+    inputs = body_notes(scenario), link_notes(scenario), stimulus_notes(scenario)
+    yield from Note.each_of(Topic.INPUTS, *inputs)
+    yield from Note.each_of(Topic.OVERRIDES, link_override_notes(scenario, settings))
+    yield from Note.each_of(Topic.REQUIREMENTS, requirement_notes(scenario.requirements))
+    substituted = scenario.joints if use.execution is Execution.IN_PROCESS else ()
+    yield from Note.each_of(
+        Topic.EVIDENCE,
+        unfinished_fault_notes(scenario),
+        late_overrun_notes(scenario),
+        encoder_notes(scenario),
+        unchecked_fault_notes(scenario, substituted=substituted),
+    )

@@ -1,0 +1,69 @@
+"""The differences between the commands and API functions that take a scenario."""
+
+from enum import Enum, auto
+from typing import NamedTuple
+
+
+class Execution(Enum):
+    """Where the boards of a scenario run."""
+
+    NONE = auto()
+    """The caller only inspects or converts the scenario, so it leaves no key unused."""
+    PROCESSES = auto()
+    IN_PROCESS = auto()
+    """Built-in boards replace external programs."""
+    AS_NEEDED = auto()
+    """In processes if the scenario has external programs, and else in-process."""
+
+
+class Topic(Enum):
+    """The subject of a note. `decmesh.scenario.notes` lists the notes on each."""
+
+    FILES = auto()
+    KEYS = auto()
+    CLAIMS = auto()
+    INPUTS = auto()
+    OVERRIDES = auto()
+    REQUIREMENTS = auto()
+    EVIDENCE = auto()
+
+
+RUN_TOPICS = frozenset({Topic.INPUTS, Topic.OVERRIDES, Topic.REQUIREMENTS, Topic.EVIDENCE})
+"""The topics that depend on the resolved scenario, and so on each point of a sweep."""
+
+
+class Use(NamedTuple):
+    """The properties of a caller that decide which code is imported and which notes apply."""
+
+    execution: Execution
+    imports_code: bool
+    """Whether `prepare` executes and validates custom code. Other callers do so later, or never."""
+    tests_requirements: bool
+    tests_claims: bool
+    """Whether it applies `allow` and `[tolerate]`. Other runs accept unknown kinds in them."""
+    varied: frozenset[Topic] = frozenset()
+    """The topics that a sweep reports for each point instead."""
+
+
+CHECK = Use(Execution.NONE, imports_code=True, tests_requirements=True, tests_claims=True)
+CONVERT = Use(Execution.NONE, imports_code=True, tests_requirements=False, tests_claims=False)
+"""`deploy`, `keys`, `conform` and `measure consensus`, which take only a part of a scenario."""
+INSPECT = CONVERT._replace(imports_code=False)
+"""`firmware`, and the callers that look a value up before they prepare a scenario for its use."""
+
+RUN = Use(Execution.PROCESSES, imports_code=True, tests_requirements=True, tests_claims=False)
+IN_PROCESS_RUN = RUN._replace(execution=Execution.IN_PROCESS)
+PLANT = RUN._replace(imports_code=False)
+TEST = Use(Execution.AS_NEEDED, imports_code=False, tests_requirements=True, tests_claims=True)
+STRESS = IN_PROCESS_RUN._replace(imports_code=False)
+EXPLAIN = TEST._replace(execution=Execution.IN_PROCESS)
+TUNE = IN_PROCESS_RUN._replace(tests_requirements=False)
+
+STUDY = STRESS._replace(varied=frozenset(Topic) - {Topic.FILES})
+PERIOD_STUDY = IN_PROCESS_RUN._replace(tests_requirements=False, varied=RUN_TOPICS)
+POSTURE_STUDY = STRESS._replace(tests_requirements=False)
+
+
+def run_use(*, in_process: bool) -> Use:
+    """Return the use of a single run."""
+    return IN_PROCESS_RUN if in_process else RUN
