@@ -6,7 +6,7 @@ from typing import Literal
 
 from decmesh.api.argument_errors import naming_arguments
 from decmesh.api.notes import WARNED
-from decmesh.api.scenario import Changes, EditableScenario, for_workers
+from decmesh.api.scenario import Changes, EditableScenario, Validated, for_workers
 from decmesh.api.sweeps import open_sweep
 from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.failure import FailedError, writing
@@ -82,9 +82,14 @@ def stress(
         options = StressOptions(
             runs, _kinds(allow), longest, only, faults, push_n, random, claims, patterns
         )
-        test = StressTest(validated.prepared.written, options)
-        validated.show_notes(WARNED | {Topic.CLAIMS})
-        return _run(test, out, scheduler, workers, time_s)
+        return _run(_noted_test(validated, options), out, scheduler, workers, time_s)
+
+
+def _noted_test(validated: Validated, options: StressOptions) -> StressTest:
+    """Return the validated test, and show the notes on its scenario."""
+    test = StressTest(validated.prepared.written, options)
+    validated.show_notes(WARNED | {Topic.CLAIMS})
+    return test
 
 
 def _with_tables(

@@ -91,7 +91,9 @@ def study(
 
 def _log_new_notes(notes: Sequence[str]) -> list[str]:
     """Log the notes on the points that may not be Python warnings, and return the others."""
-    logged = [note for note in notes if isinstance(note, Note) and note.topic is Topic.EVIDENCE]
+    logged: list[str] = [
+        note for note in notes if isinstance(note, Note) and note.topic is Topic.EVIDENCE
+    ]
     if logged:  # These count towards the limit, so its last line must not be a warning either.
         logged += notes[NOTES_MAX:]
     for note in logged:

@@ -10,7 +10,7 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from tempfile import mkdtemp
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -29,8 +29,8 @@ from decmesh.cli.options.run_shortcuts import (
     DurationOption,
     LossOption,
     load_with_shortcuts,
-    note_overridden_pace,
     parse_shortcuts,
+    print_run_notes,
     with_shortcuts,
 )
 from decmesh.cli.options.strict import AllowOption, GateOptions, StrictOption
@@ -46,7 +46,7 @@ from decmesh.cli.run import (
 from decmesh.cli.run_printing import VerboseOption, run_and_print
 from decmesh.cli.run_verdict import exit_code, with_junit
 from decmesh.cli.scenarios import complete_name
-from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log, log_notes
+from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log
 from decmesh.failure import FailedError
 from decmesh.launch import rigs
 from decmesh.launch.folders import RUNS, new_folder
@@ -58,6 +58,9 @@ from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import stop_at_end_of_input
 from protocol.robot.scenario import Scenario
 from protocol.wire.control_requests import PACE_MAX, PACE_MIN
+
+if TYPE_CHECKING:
+    from decmesh.scenario.prepare import Prepared
 
 
 def _time_option(meaning: str) -> object:
@@ -130,16 +133,12 @@ def plant(
 
     Example: decmesh plant paper --pace 1
     """
-    from decmesh.scenario.prepare import prepare
-
     source, shortcuts = _source(name, scenario), parse_shortcuts(duration, loss, delay)
     is_test, settings = bool(strict or require or junit), settings or []
-    load = partial(prepare, use=PLANT)  # Only the boards need the custom code.
-    prepared = load_with_shortcuts(load, source, shortcuts, settings, is_test=is_test)
+    prepared = load_with_shortcuts(_load, source, shortcuts, settings, is_test=is_test)
     resolved = required(prepared.scenario, require, recorded=True)
     gate = GateOptions(strict, allow or (), junit, hot_plug)
-    note_overridden_pace(pace, settings)
-    log_notes(prepared._replace(scenario=resolved).notes)
+    print_run_notes(prepared._replace(scenario=resolved), pace)
     options = program_options(pace=pace, patience=patience, plug_within=plug_within, hold=hold)
     options += program_options(zenoh_config=zenoh_config, realtime_priority=realtime_priority)
     options += program_options(hot_plug=hot_plug)
@@ -177,6 +176,13 @@ def _source(name: Text, scenario: Text) -> str:
     if name is not None and scenario is not None:
         raise typer.BadParameter(f"both {name} and --scenario {scenario} were given; omit one")
     return next(text for text in (name, scenario, "paper") if text is not None)
+
+
+def _load(source: str, settings: list[str]) -> "Prepared":
+    """Prepare a scenario without running its custom code, which only the boards need."""
+    from decmesh.scenario.prepare import prepare
+
+    return prepare(source, settings, PLANT)
 
 
 def _check_outputs(

@@ -19,8 +19,8 @@ from decmesh.cli.options.run_shortcuts import (
     LossOption,
     check_rate_settings,
     load_with_shortcuts,
-    note_overridden_pace,
     parse_shortcuts,
+    print_run_notes,
     seed_settings,
     trace_settings,
 )
@@ -35,7 +35,6 @@ from decmesh.cli.terminal import (
     OutOption,
     SetOption,
     log,
-    log_notes,
 )
 from decmesh.launch.cable_loss import CableLoss, parse_cable_losses
 from decmesh.launch.emulation import check_emulation
@@ -185,8 +184,7 @@ def run(
     gate = GateOptions(strict, allow or (), junit, hot_plug)
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
     _check_launch(twin=twin, by_hand=by_hand, namespaces=namespaces, clients=zenoh_config or live)
-    note_overridden_pace(pace, prepared.settings)
-    log_notes(prepared._replace(scenario=resolved).notes)
+    print_run_notes(prepared._replace(scenario=resolved), pace)
     losses = _checked_losses(resolved, cable_loss or [], namespaces=namespaces)
     target = gdb_target(resolved, gdb, patience=patience, by_hand=by_hand, namespaces=namespaces)
     check_emulation(resolved)

@@ -1,9 +1,8 @@
 """All notes on a valid scenario. A note that is listed here reaches every entry point.
 
 A note changes no result and no exit code. Commands print it, and `check` lists it as a warning. The
-Python API logs it, unless its topic has always been a Python warning there. So a new note does not
-belong to `KEYS`, `CLAIMS`, `INPUTS`, `OVERRIDES` or `REQUIREMENTS`: it would stop a program that
-runs with `-W error`.
+Python API logs it, unless its topic has always been a Python warning there. A new warning would
+stop a program that runs with `-W error`, so a new note belongs to `FILES` or `EVIDENCE`.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

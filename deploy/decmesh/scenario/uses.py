@@ -20,12 +20,19 @@ class Topic(Enum):
     """The subject of a note. `decmesh.scenario.notes` lists the notes on each."""
 
     FILES = auto()
+    """Inherited values that a file or a setting drops."""
     KEYS = auto()
+    """Keys that are not used."""
     CLAIMS = auto()
+    """`allow` and `[tolerate]`, where they are not applied."""
     INPUTS = auto()
+    """Bodies, links and stimulus files whose effect may surprise."""
     OVERRIDES = auto()
+    """Settings that an event replaces."""
     REQUIREMENTS = auto()
+    """Requirements that every value meets."""
     EVIDENCE = auto()
+    """Faults that a run does not contain or check, or that the model causes itself."""
 
 
 RUN_TOPICS = frozenset({Topic.INPUTS, Topic.OVERRIDES, Topic.REQUIREMENTS, Topic.EVIDENCE})
@@ -57,7 +64,9 @@ PLANT = RUN._replace(imports_code=False)
 TEST = Use(Execution.AS_NEEDED, imports_code=False, tests_requirements=True, tests_claims=True)
 STRESS = IN_PROCESS_RUN._replace(imports_code=False)
 EXPLAIN = TEST._replace(execution=Execution.IN_PROCESS)
-TUNE = IN_PROCESS_RUN._replace(tests_requirements=False)
+"""It applies `allow`, and explains a run without the faults of the claims."""
+TUNE = RUN._replace(tests_requirements=False)
+"""Its result is a scenario for any kind of run, which keeps the hosts."""
 
 STUDY = STRESS._replace(varied=frozenset(Topic) - {Topic.FILES})
 PERIOD_STUDY = IN_PROCESS_RUN._replace(tests_requirements=False, varied=RUN_TOPICS)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 import typer
 
 from decmesh.cli.options.quantities import parse_share
-from decmesh.cli.terminal import log
+from decmesh.cli.terminal import log, log_notes
 from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.messages.link_overrides import override_times
 from decmesh.scenario.option_setting import OptionSetting
@@ -132,10 +132,12 @@ def note_overridden(settings: Sequence[str]) -> None:
                     log(f"{option.typed} applies, and overrides {option.key} in --set {setting}")
 
 
-def note_overridden_pace(pace: float | str | None, settings: Sequence[str] | None) -> None:
-    """Print a note if `--pace`, which leaves the scenario unchanged, contradicts a `--set`."""
+def print_run_notes(prepared: "Prepared", pace: float | str | None) -> None:
+    """Print the notes on a scenario, and on a `--set` that `--pace` contradicts."""
     if pace is not None:
-        note_overridden([*(settings or []), OptionSetting.of(f"--pace {pace}", f"run.pace={pace}")])
+        option = OptionSetting.of(f"--pace {pace}", f"run.pace={pace}")
+        note_overridden([*prepared.settings, option])
+    log_notes(prepared.notes)
 
 
 def load_with_shortcuts(
