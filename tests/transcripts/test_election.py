@@ -1,26 +1,21 @@
 """Readable transcripts of elections among three boards: `election*.txt` beside this file.
 
 They are built from the torque frames, each of which holds its tick's gossip and a receipt for every
-consumed frame. After a change to the election, run `pytest tests/transcripts --rewrite-transcripts`
-and review the diff.
+consumed frame.
 """
 
 from collections.abc import Iterator
 from math import degrees
-from pathlib import Path
 from typing import NamedTuple
 
 import pytest
 
 from decmesh.launch.twin import run_twin
-from decmesh.scenario.load import load
 from protocol.robot.structure import in_line
 from protocol.wire.frames import TorqueFrame, decode
+from tests.transcripts.stored import JOINTS, PERIOD_TICKS, assert_matches, leaning_robot
 
-JOINTS = ("ankle", "knee", "hip")
-LEANING = ["board.0.initial_deg=4", "board.1.initial_deg=4", "board.2.initial_deg=8"]
-"""The body leans forward, the trunk most, so the hip is most urgent and the ankle next."""
-PERIOD_TICKS, ROUNDS = 20, 2
+ROUNDS = 2
 LEGEND = """\
 A board's urgency w is its distance from its reference. The most urgent board may move: y = 1.
 In each tick a board sends the largest w that it knows, with the name of its owner. Its
@@ -64,12 +59,8 @@ STORIES = {
 }
 
 
-def run_story(story: Story, folder: Path) -> Ticks:
-    source = folder / "scenario.toml"
-    source.write_text(f'extends = "paper"\nevent = [{story.events}]', encoding="utf-8")
-    period_s = PERIOD_TICKS / 1000
-    timing = [f"election.period_s={period_s}", f"run.duration_s={len(story.leaders) * period_s}"]
-    records, _ = run_twin(load(str(source), [*LEANING, *timing]))
+def run_story(story: Story) -> Ticks:
+    records, _ = run_twin(leaning_robot(story.events, len(story.leaders)))
     return {
         record.tick: [decode(TorqueFrame, answer) if answer else None for answer in record.answers]
         for record in records
@@ -129,14 +120,8 @@ def paragraphs(story: Story, ticks: Ticks) -> Iterator[str]:
 
 
 @pytest.mark.parametrize("name", STORIES)
-def test_election_matches_its_transcript(
-    name: str, tmp_path: Path, pytestconfig: pytest.Config
-) -> None:
+def test_election_matches_its_transcript(name: str, pytestconfig: pytest.Config) -> None:
     story = STORIES[name]
-    ticks = run_story(story, tmp_path)
+    ticks = run_story(story)
     assert tuple(leaders(epoch, ticks) for epoch in range(len(story.leaders))) == story.leaders
-    text = "\n\n".join(paragraphs(story, ticks)) + "\n"
-    stored = Path(__file__).with_name(name)
-    if pytestconfig.getoption("--rewrite-transcripts"):
-        stored.write_text(text, encoding="utf-8")
-    assert text == stored.read_text(encoding="utf-8")
+    assert_matches(name, paragraphs(story, ticks), pytestconfig)
