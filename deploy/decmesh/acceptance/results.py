@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
 from decmesh.metrics.judging.judgement import Status, worst
+from decmesh.tabular.brief_repr import brief_repr
 from decmesh.tabular.json_types import to_json_types
 from decmesh.tabular.junit import JunitCase, sharing_time
 from decmesh.tolerance.searches.results import ClaimResult
@@ -50,8 +51,7 @@ class Check(NamedTuple):
     @property
     def line(self) -> str:
         """The status, the subject and the evidence."""
-        label = "" if self.message.startswith(f"{self.name} ") else f"{self.name}: "
-        return f"{self.status.upper()}  {self.scenario}  {label}{self.message}"
+        return f"{self.status.upper()}  {self.scenario}  {_evidence(self)}"
 
     @property
     def details(self) -> list[str]:
@@ -94,10 +94,29 @@ class TestResult:
         return self.passed
 
     def __repr__(self) -> str:
+        problems = [
+            f"{Path(check.scenario).name}: {_evidence(check)}"
+            for status in (Status.FAIL, Status.INCONCLUSIVE)
+            for check in self.checks
+            if check.status == status
+        ]
+        return brief_repr(f"TestResult {total_line(self)}", problems)
+
+    def _repr_pretty_(self, printer: Any, _is_cycle: bool) -> None:
+        """Show all checks in IPython and notebooks."""
+        printer.text(str(self))
+
+    def __str__(self) -> str:
         lines = [total_line(self)]
         for check in self.checks:
             lines += [check.line, *(f"      {line}" for line in check.details)]
         return "\n".join([*lines, *self.notes])
+
+
+def _evidence(check: Check) -> str:
+    """Return the message of a check, after its name unless it starts with that."""
+    label = "" if check.message.startswith(f"{check.name} ") else f"{check.name}: "
+    return f"{label}{check.message}"
 
 
 def total_line(result: TestResult) -> str:

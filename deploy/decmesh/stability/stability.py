@@ -25,6 +25,7 @@ from decmesh.stability.loop_delay import loop_delay_ticks, lumped_ticks_max
 from decmesh.stability.margins import JointEdges, joint_edges
 from decmesh.stability.redundancy import Redundancy
 from decmesh.stability.switched import switched_stability
+from decmesh.tabular.brief_repr import all_fields, brief_repr
 from decmesh.tabular.columns import Floats
 from protocol.robot.gains import load_stiffness_nm_rad, with_upright_gains
 from protocol.robot.occupancy import fixed_robot, scheduled_modules
@@ -131,6 +132,19 @@ class Stability(NamedTuple):
     """Links that split the network, late detours and suggested spare links; None without cables."""
     sideways: SidewaysStability | None = None
     """The sideways verdict on two legs; None for a planar robot."""
+
+    def __repr__(self) -> str:
+        problems = [
+            self.hindrance,
+            self.culprit and f"the K_d of {self.culprit} needs the smallest change",
+            self.advice and f"advice: {' '.join(self.advice)}",
+            not self.stable_with_elections and self.elections_basis,
+        ]
+        verdicts = f"stable={self.stable}, stable_with_elections={self.stable_with_elections}"
+        return brief_repr(f"Stability {verdicts}", [*dict.fromkeys(filter(None, problems))])
+
+    def __str__(self) -> str:
+        return all_fields(self)
 
 
 def overall(result: Stability) -> Stability:

@@ -30,7 +30,7 @@ def test_only_a_longer_claim_sees_a_failure_after_the_follow_up(
     changes = UNSTABLE | {"run.duration_s": 0.2, "allow": SIGNS[1:], f"tolerate.{kind}": limit}
     result = test("paper", set=changes, out=tmp_path, workers=1)
     assert [check[2:4] for check in result.checks] == [("run", "pass"), (f"{kind}={limit}", status)]
-    assert repr(result).count("off its reference") == (status == "fail")
+    assert str(result).count("off its reference") == (status == "fail")
 
 
 def test_a_fall_in_the_follow_up_cannot_be_allowed(tmp_path: Path) -> None:

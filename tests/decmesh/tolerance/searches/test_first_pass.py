@@ -76,7 +76,7 @@ def stress(tmp_path, monkeypatch):
 
 
 def content(result):
-    return repr(result).replace(str(result.folder), "")
+    return str(result).replace(str(result.folder), "")
 
 
 def test_every_row_is_reported_once_and_in_its_first_run(stress):
