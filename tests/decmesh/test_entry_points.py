@@ -10,6 +10,7 @@ import re
 import sys
 import warnings
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import NamedTuple
 
@@ -89,50 +90,45 @@ STUDY_RUNS = "decmesh.studies.study.run.Study.run"
 CONSENSUS_BOARDS = "decmesh.studies.consensus.step_choice._check_boards"
 
 ENTRY_POINTS = {
-    "test": EntryPoint(f"{FILE} --workers 1", accepts=""),
+    "test": EntryPoint(f"{FILE}", accepts=""),
     "check": EntryPoint(FILE, accepts=""),
     "check --resolved": EntryPoint(FILE, accepts="", omits=ALL_NOTES),
     "run": EntryPoint(f"{FILE} --twin"),
     "plant": EntryPoint(FILE, "decmesh.cli.plant.run_and_print"),
     "paper": EntryPoint(f"--scenario {FILE} --twin", "decmesh.cli.paper._run_experiment"),
-    "stress": EntryPoint(f"{FILE} --workers 1", STRESS_RUNS),
+    "stress": EntryPoint(f"{FILE}", STRESS_RUNS),
     "explain": EntryPoint(FILE, accepts=UNTESTED),
-    "tune": EntryPoint(FILE, "decmesh.cli.tuning.tune_with_progress", UNTESTED, EMPTY),
-    "study SCENARIO": EntryPoint(f"{FILE} --vary run.seed=1,2 --workers 1"),
+    "tune": EntryPoint(FILE, "decmesh.cli.tuning.tune_with_progress", UNTESTED),
+    "study SCENARIO": EntryPoint(
+        f"{FILE} --vary run.seed=1,2", "decmesh.cli.study_scenario.print_result"
+    ),
     "study posture": EntryPoint(
-        FILE, "decmesh.cli.study.run_sweep", UNTESTED, EMPTY, needs_support_motion=True
+        FILE, "decmesh.cli.study.run_sweep", UNTESTED, needs_support_motion=True
     ),
     "measure posture": EntryPoint(
-        FILE, "decmesh.cli.measure_posture.run_sweep", UNTESTED, EMPTY, needs_support_motion=True
+        FILE, "decmesh.cli.measure_posture.run_sweep", UNTESTED, needs_support_motion=True
     ),
-    "measure te": EntryPoint("--set LINE --workers 1", STUDY_RUNS, UNTESTED, EMPTY),
+    "measure te": EntryPoint("--set LINE", STUDY_RUNS, UNTESTED, EMPTY),
     "measure consensus": EntryPoint(f"--protocol {FILE}", CONSENSUS_BOARDS, UNTESTED, ALL_NOTES),
     "firmware": EntryPoint(
-        f"--scenario {FILE}", "decmesh.cli.firmware._scenario_targets", UNTESTED, ALL_NOTES
+        f"--scenario {FILE}", "decmesh.cli.firmware._scenario_targets", UNTESTED
     ),
     "firmware --template": EntryPoint(
-        f"minimal board --scenario {FILE}", "decmesh.cli.firmware._targets", UNTESTED, ALL_NOTES
+        f"minimal board --scenario {FILE}", "decmesh.cli.firmware._targets", UNTESTED
     ),
     "conform": EntryPoint(
-        f"true --joint knee --scenario {FILE}",
-        "decmesh.cli.conform._build_suite",
-        UNTESTED,
-        ALL_NOTES,
+        f"true --joint knee --scenario {FILE}", "decmesh.cli.conform._build_suite", UNTESTED
     ),
-    "keys": EntryPoint(f"{FILE} --to keys", accepts=UNTESTED, omits=ALL_NOTES),
-    "deploy": EntryPoint(
-        f"{FILE} --to hosts", "decmesh.hosts.parts.with_named_hosts", UNTESTED, EMPTY
-    ),
-    "decmesh.test": EntryPoint(
-        lambda: decmesh.test(FILE, workers=1), accepts="", warns="unused-key"
-    ),
+    "keys": EntryPoint(f"{FILE} --to keys", accepts=UNTESTED),
+    "deploy": EntryPoint(f"{FILE} --to hosts", "decmesh.hosts.parts.with_named_hosts", UNTESTED),
+    "decmesh.test": EntryPoint(lambda: decmesh.test(FILE), accepts="", warns="unused-key"),
     "decmesh.run": EntryPoint(lambda: decmesh.run(FILE), warns="unused-key"),
     "decmesh.Robot": EntryPoint(lambda: decmesh.Robot(FILE), warns="unused-key"),
     "decmesh.stress": EntryPoint(
-        lambda: decmesh.stress(FILE, workers=1), STRESS_RUNS, warns="unused-key invalid-claim"
+        lambda: decmesh.stress(FILE), STRESS_RUNS, warns="unused-key invalid-claim"
     ),
     "decmesh.study": EntryPoint(
-        lambda: decmesh.study(FILE, {"run.seed": [1]}, workers=1),
+        lambda: decmesh.study(FILE, {"run.seed": [1]}),
         warns=f"unused-key invalid-claim {EMPTY}",
     ),
     "decmesh.measure_consensus": EntryPoint(
@@ -156,15 +152,17 @@ ENTRY_POINTS = {
 """By the words that begin the command, or by the name in Python."""
 DELEGATING = {"board"}
 """The commands that leave their scenario to another entry point. Each has a test of its own."""
-OTHER_MENTIONS = {
-    "--rig": "selects a running robot by the name of its scenario",
-    "--out": "names a scenario file to write",
-    "scenarios name": "prints a built-in file without loading it",
-    "decmesh.connect rig": "selects a running robot by the name of its scenario",
-    "decmesh.BoardConfig scenario_digest": "is a hash",
-    "decmesh.StressResult scenario": "is the name of the scenario that was tested",
+OTHER_PARAMETERS = {
+    "an output": ("--out", "out", "decmesh.Result.save folder"),
+    "a running robot": ("--rig", "rig"),
+    "a recording": ("decmesh.load folder",),
+    "a module": ("plug --module", "decmesh.Robot.plug module"),
+    "the keys of an event": ("tilt keys", "translate keys", "wrench keys"),
+    "the name of a file to print": ("scenarios name",),
+    "requirements": ("decmesh.Result.require requirements",),
+    "a field of a record": ("decmesh.BoardConfig scenario_digest", "decmesh.StressResult scenario"),
 }
-"""The parameters that mention a scenario, but do not load one."""
+"""The parameters that mention a scenario or a TOML file, or take a path, but load no scenario."""
 
 
 class WorkReachedError(BaseException):
@@ -173,6 +171,23 @@ class WorkReachedError(BaseException):
 
 def stop(*_arguments, **_options):
     raise WorkReachedError
+
+
+class InProcessPool(AbstractContextManager):
+    """A `WorkerPool` without workers, whose start would take longer than these runs."""
+
+    def __init__(self, work, _workers, **_options):
+        self._work = work
+
+    def __exit__(self, *_error):
+        pass
+
+    def run_tasks(self, tasks, on_result, *_handlers):
+        results = []
+        for task in tasks:
+            results.append(self._work(task))
+            on_result(results[-1])
+        return results, True
 
 
 class Outcome(NamedTuple):
@@ -187,6 +202,7 @@ class Outcome(NamedTuple):
 def outcome_of(tmp_path_factory, monkeypatch, capsys, caplog):
     """Return a function that passes a scenario through an entry point, in an empty folder."""
     monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path_factory.mktemp("runtime")))
+    monkeypatch.setattr("decmesh.sweep.pool.SizedPool", InProcessPool)
 
     def call(name, entry, line):
         """Return the error. Any other exception than the documented one fails the test."""
@@ -345,13 +361,9 @@ def test_every_entry_point_with_a_scenario_is_tested():
     mentions = [
         (name, parameter)
         for name, parameter, text in (*command_parameters(LazyCommands()), *api_parameters())
-        if "scenario" in text.lower()
+        if re.search("scenario|toml|pathlike", text, re.IGNORECASE)
     ]
-    found = {
-        name
-        for name, parameter in mentions
-        if not {parameter, f"{name} {parameter}"} & OTHER_MENTIONS.keys()
-    }
+    others = {text for texts in OTHER_PARAMETERS.values() for text in texts}
+    found = {name for name, key in mentions if not {key, f"{name} {key}"} & others}
     assert found == {name.partition(" --")[0] for name in ENTRY_POINTS} | DELEGATING
-    spellings = {text for name, key in mentions for text in (key, f"{name} {key}")}
-    assert OTHER_MENTIONS.keys() <= spellings
+    assert others <= {text for name, key in mentions for text in (key, f"{name} {key}")}
