@@ -134,14 +134,14 @@ class Stability(NamedTuple):
     """The sideways verdict on two legs; None for a planar robot."""
 
     def __repr__(self) -> str:
-        problems = [
-            self.hindrance,
-            self.culprit and f"the K_d of {self.culprit} needs the smallest change",
-            self.advice and f"advice: {' '.join(self.advice)}",
-            not self.stable_with_elections and self.elections_basis,
-        ]
+        problems = (
+            self.hindrance or "",
+            f"the K_d of {self.culprit} needs the smallest change" if self.culprit else "",
+            f"advice: {' '.join(self.advice)}" if self.advice else "",
+            self.elections_basis if self.stable_with_elections is None else "",
+        )
         verdicts = f"stable={self.stable}, stable_with_elections={self.stable_with_elections}"
-        return brief_repr(f"Stability {verdicts}", [*dict.fromkeys(filter(None, problems))])
+        return brief_repr(f"Stability {verdicts}", [*filter(None, dict.fromkeys(problems))])
 
     def __str__(self) -> str:
         return all_fields(self)
