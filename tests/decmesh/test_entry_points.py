@@ -76,12 +76,13 @@ class EntryPoint(NamedTuple):
     accepts: str = "invalid-claim"
     """The errors that it ignores. Never remove one: a user's scenario would stop working."""
     omits: str = ""
-    """The notes that it does not show, because it does not use their keys."""
+    """The notes that it does not show, because it does not use their keys or prints only data."""
     warns: str = ""
     """The cases that issue a Python warning. Never add one: `-W error` would raise it."""
     needs_support_motion: bool = False
 
 
+# `accepts` and `warns` are the behaviour of release 0.6.0.
 UNTESTED = "invalid-claim invalid-requirement"
 UNVALIDATED = f"{UNTESTED} unknown-key invalid-value"
 EMPTY, ALL_NOTES = "empty-requirement", " ".join(NOTES)
@@ -90,13 +91,13 @@ STUDY_RUNS = "decmesh.studies.study.run.Study.run"
 CONSENSUS_BOARDS = "decmesh.studies.consensus.step_choice._check_boards"
 
 ENTRY_POINTS = {
-    "test": EntryPoint(f"{FILE}", accepts=""),
+    "test": EntryPoint(FILE, accepts=""),
     "check": EntryPoint(FILE, accepts=""),
     "check --resolved": EntryPoint(FILE, accepts="", omits=ALL_NOTES),
     "run": EntryPoint(f"{FILE} --twin"),
     "plant": EntryPoint(FILE, "decmesh.cli.plant.run_and_print"),
     "paper": EntryPoint(f"--scenario {FILE} --twin", "decmesh.cli.paper._run_experiment"),
-    "stress": EntryPoint(f"{FILE}", STRESS_RUNS),
+    "stress": EntryPoint(FILE, STRESS_RUNS),
     "explain": EntryPoint(FILE, accepts=UNTESTED),
     "tune": EntryPoint(FILE, "decmesh.cli.tuning.tune_with_progress", UNTESTED),
     "study SCENARIO": EntryPoint(
