@@ -8,7 +8,7 @@ for the rest of the run, as specified.
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
 from operator import attrgetter
-from typing import NamedTuple
+from typing import NamedTuple, assert_never
 
 from msgspec.structs import replace
 
@@ -23,11 +23,16 @@ from protocol.robot.body_changes import BodyCommand, Refit
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import (
     Admission,
+    AnyDeparture,
+    Command,
     Departure,
     Event,
     LinkChange,
-    MidwayDeparture,
+    LinkCommand,
+    PartCommand,
+    Perturbation,
     Plug,
+    ReferenceChange,
     SensorFault,
     Unplug,
 )
@@ -212,14 +217,15 @@ def _without_effect(
             continue
         if scheduled:
             effects = [effect for at, effect in timeline[position + 1 : position + 2] if at == tick]
-            if reason := _obstacle(event, effects, present, present | starting | scenario.sockets):
+            removable = present | starting | scenario.sockets
+            if reason := _obstacle(scheduled.command, effects, present, removable):
                 obstacle = reason if isinstance(reason, Obstacle) else None
                 yield _Loss(scheduled, f"had no effect: {reason}", obstacle)
         if isinstance(event, Plug):
             starting.add(event.board)
         elif isinstance(event, Admission):
             present.add(event.board)
-        elif isinstance(event, Unplug | Departure | MidwayDeparture):
+        elif isinstance(event, Unplug | AnyDeparture):
             # In realtime, the departure may follow the next plug, which is then deferred.
             present.discard(event.board)
         if isinstance(event, Unplug | Admission):
@@ -236,16 +242,19 @@ def _shortened_outages(
 
 
 def _obstacle(
-    command: Event, effects: list[Event], present: set[int], removable: set[int]
+    command: Command, effects: list[Event], present: set[int], removable: set[int]
 ) -> str | None:
     """Return why a command had no effect, given the event that directly followed it."""
     effect = effects[0] if len(effects) == 1 else None
     if isinstance(command, Plug | Attach) and isinstance(effect, ModuleRejection):
         return effect.text
-    if isinstance(command, Plug) and command.board in present:
-        return Obstacle.ALREADY_PLUGGED
-    if isinstance(command, Unplug) and command.board not in removable:
-        return "the board was not plugged in"
-    if isinstance(command, BodyCommand) and not isinstance(effect, Refit):
-        return "an earlier command had removed the load or the module"
-    return None
+    if isinstance(command, Plug):
+        return Obstacle.ALREADY_PLUGGED if command.board in present else None
+    if isinstance(command, Unplug):
+        return None if command.board in removable else "the board was not plugged in"
+    if isinstance(command, BodyCommand):
+        removed = "an earlier command had removed the load or the module"
+        return None if isinstance(effect, Refit) else removed
+    if isinstance(command, LinkCommand | PartCommand | Perturbation | ReferenceChange | Attach):
+        return None  # The plant executes these. `obstacles` finds the faults that could not act.
+    assert_never(command)
