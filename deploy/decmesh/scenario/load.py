@@ -76,11 +76,11 @@ from plant_server.session.step_check import check_steps, with_enough_steps
 from protocol.process import scenario_loader
 from protocol.robot.biped import Biped
 from protocol.robot.bus import joins_ankles
+from protocol.robot.election_protocols import find_protocol
 from protocol.robot.events import LinkChange
 from protocol.robot.hardware import BOARDS_MAX, EstimatorSpec, FootSpec, UnattendedJoint
 from protocol.robot.leg_rules import FIRST_LEG_RULES
 from protocol.robot.network import Network, network_of, with_links
-from protocol.robot.quorum import default_rounds, rounds_min
 from protocol.robot.scenario import (
     AirSettings,
     BoardSettings,
@@ -422,21 +422,21 @@ def _election(
 
 
 def _rounds(table: ScenarioTable, network: Network, round_ticks: int) -> int:
-    """Return the rounds per epoch. Raises `ConflictError` if a quorum's default does not fit."""
-    election = table.election
+    """Return the rounds per epoch. Raises `ConflictError` if a derived default does not fit."""
+    election, protocol = table.election, find_protocol(table.election.protocol)
     if "rounds" in election.model_fields_set:
         return election.rounds
     hops = network.hops_after_fault
-    if election.protocol != "quorum":
+    if not protocol.derives_rounds:
         return hops if network.spare_links else election.rounds
     rounds_max = _ticks(election.period_s * 1e3, table.run) // round_ticks - 1
     hop_rounds = 1 if table.bus is None else table.bus.every_ticks
-    rounds = default_rounds(hops * hop_rounds, rounds_max)
+    rounds = protocol.default_rounds(hops * hop_rounds, rounds_max)
     if not election.enabled or rounds <= rounds_max:
         return rounds
     period_s = (rounds + 1) * round_ticks * table.run.tick_ms / 1e3
-    needs = f"a quorum election needs {rounds} rounds plus the opening round"
-    every_ticks_max = rounds_max // rounds_min(hops)
+    needs = f"{protocol.description} needs {rounds} rounds plus the opening round"
+    every_ticks_max = rounds_max // max(protocol.rounds_needed(hops), 1)
     if every_ticks_max < 1:
         raise ConflictError(
             f"election.period_s: an epoch of {election.period_s:g} s is too short, because"

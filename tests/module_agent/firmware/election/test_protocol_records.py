@@ -1,5 +1,6 @@
 """Each election protocol has a complete record, and behaves as the record states."""
 
+import ast
 import re
 from functools import cache
 from pathlib import Path
@@ -29,6 +30,7 @@ from protocol.robot.election_protocols import (
 from protocol.robot.scenario import ScenarioError
 
 ROOT = Path(__file__).parents[4]
+PRODUCT = "deploy/decmesh", "module_agent", "plant_server", "protocol"
 PAPER_HOPS = 2
 CUSTOM_CLASS = f"{EventTriggered.__module__}:{EventTriggered.__name__}"
 """Stands for a user's rule. The manual suggests a copy of this class as one."""
@@ -221,3 +223,19 @@ def test_a_network_without_a_body_has_one_winner_up_to_the_stated_size(protocol)
     if protocol.boards_max is not None:
         with pytest.raises(decmesh.FailedError, match=f"at most {largest} boards"):
             measure(largest + 1)
+
+
+@pytest.mark.slow
+def test_the_product_asks_for_properties_and_compares_no_names():
+    """A comparison would put a new protocol into its `else` branch without a word."""
+    aliases = {"has_quorum", "in_python_only"}
+    suspects = re.compile("|".join([*aliases, *(f'"{name}"' for name in BUILT_IN_PROTOCOLS)]))
+    found = set()
+    for path in (path for package in PRODUCT for path in (ROOT / package).rglob("*.py")):
+        text = path.read_text("utf-8")
+        for node in ast.walk(ast.parse(text)) if suspects.search(text) else ():
+            parts = ast.walk(node) if isinstance(node, ast.Compare | ast.MatchValue) else ()
+            values = [part.value for part in parts if isinstance(part, ast.Constant)]
+            if BUILT_IN_PROTOCOLS.keys() & values or getattr(node, "attr", None) in aliases:
+                found.add(f"{path.relative_to(ROOT)}:{node.lineno}")
+    assert found == set()
