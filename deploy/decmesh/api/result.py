@@ -41,6 +41,7 @@ from decmesh.recording.source import RecordSource
 from decmesh.recording.time_range import WHOLE_RUN, TimeRange
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.requirements import requirement_notes
+from decmesh.tabular.brief_repr import brief_repr
 from module_agent.assembly import CustomParts
 from plant_server.session.record import COMPLETE
 from plant_server.spool.spool import Spool, joined
@@ -382,10 +383,11 @@ class Result:
         if collapse := self._motion.collapse:
             termination = f"fell (collapsed at {collapse.tick * run.tick_s:g} s)"
         kinds = ", ".join(dict.fromkeys(verdict.kind for verdict in self.verdicts))
-        warnings = f"; warnings: {kinds}" if kinds else ""
-        if violated := violation_count_text(self.requirements):
-            warnings += f"; {violated}"
-        return f"<Result of {self.scenario.name}: {termination}, {run.ticks:,} ticks{warnings}>"
+        problems = [f"warnings: {kinds}" if kinds else "", violation_count_text(self.requirements)]
+        for status in (Status.FAIL, Status.INCONCLUSIVE):
+            problems += (each.message for each in self.requirements if each.status is status)
+        verdict = f"Result of {self.scenario.name}: {termination}, {run.ticks:,} ticks"
+        return brief_repr(verdict, [*filter(None, problems)])
 
     def _repr_html_(self) -> str:
         """Return the HTML that a notebook displays."""

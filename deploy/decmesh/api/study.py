@@ -20,7 +20,7 @@ from decmesh.api.table import Table
 from decmesh.failure import writing
 from decmesh.metrics.judging.requirements import check_requirements
 from decmesh.progress import progress
-from decmesh.scenario.notes import Note, run_notes
+from decmesh.scenario.notes import Note
 from decmesh.scenario.prepare import Draft, prepare
 from decmesh.scenario.settings import value_of, with_plain_number
 from decmesh.scenario.uses import STUDY, Topic
@@ -192,7 +192,6 @@ def _run(
             measured=request.measured,
             on_row=lambda _row: advance(1),
             on_note=notes.append,
-            further_notes=lambda scenario: run_notes(scenario, (), STUDY),
         )
         runner.run(request.points)
     if write:

@@ -56,6 +56,12 @@ class Table(list[dict[str, Any]]):
         notes, columns = [], len(self.columns)
         if len(self) > ROWS_SHOWN or columns > len(shown):
             notes.append(f"({len(self):,} rows and {columns} columns in all; see select())")
+        if unmet := [row for row in self if row.get("requirements_met") == 0]:
+            messages = str(unmet[0].get("requirements", "")).split("; ")
+            first = [f"; first: {text}" for text in messages if " is violated" in text][:1]
+            notes.append(
+                "".join([f"{len(unmet):,} of {len(self):,} violate a requirement", *first])
+            )
         if failures := [row["failure"] for row in self if row.get("failure")]:
             notes.append(f"{len(failures):,} of {len(self):,} failed; first error: {failures[0]}")
         return notes

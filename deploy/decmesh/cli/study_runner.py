@@ -11,7 +11,7 @@ from decmesh.cli.options.strict import strict_code
 from decmesh.cli.terminal import log, log_notes
 from decmesh.launch.workers import Result, Work
 from decmesh.progress import progress
-from decmesh.scenario.uses import IN_PROCESS_RUN, POSTURE_STUDY, STUDY
+from decmesh.scenario.uses import IN_PROCESS_RUN, POSTURE_STUDY
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.pool import worker_pool
 from decmesh.sweep.program_files import REUSE_NOTE
@@ -64,7 +64,6 @@ def open_study(
     A stop signal ends only the `with` block; `Study.complete` is then false. Raises `ScenarioError`
     if the scenario is invalid before any variation.
     """
-    from decmesh.scenario.notes import run_notes
     from decmesh.scenario.prepare import prepare
     from decmesh.studies.study.run import SCENARIO_RUNS, Study
     from decmesh.studies.study.task import StudyGate
@@ -87,7 +86,6 @@ def open_study(
             options=StudyGate(strict, tuple(allow or ()), junit),
             on_row=lambda _row: advance(1),
             on_note=log,
-            further_notes=lambda scenario: run_notes(scenario, (), STUDY),
         )
         with suppress(StoppedError):
             yield study

@@ -9,6 +9,14 @@ import decmesh
 from decmesh.acceptance.results import Check, TestResult
 from decmesh.metrics.judging.judgement import Status
 from decmesh.tabular.brief_repr import LENGTH_MAX, brief_repr
+from decmesh.tolerance.searches.results import (
+    ClaimResult,
+    Finding,
+    LossResult,
+    SearchResult,
+    StressResult,
+    ToleranceRow,
+)
 
 IMPOSSIBLE = "energy_j <= 0.001"
 SHORT = {"run.duration_s": 0.2, "require": ["fell == 0", IMPOSSIBLE]}
@@ -52,3 +60,36 @@ def test_an_unstable_loop_shows_its_verdicts_and_the_advice():
 def test_a_requirement_shows_its_text_and_its_value():
     _, violated = decmesh.run("paper", set=SHORT).requirements
     assert violated.message in saferepr(violated)
+
+
+@pytest.mark.slow
+def test_a_run_and_a_study_show_the_violated_requirement():
+    assert f"{IMPOSSIBLE} is violated" in saferepr(decmesh.run("paper", set=SHORT))
+    table = decmesh.study("paper", {"run.seed": [1, 2]}, set=SHORT, workers=1)
+    assert f"2 of 2 violate a requirement; first: {IMPOSSIBLE} is violated" in saferepr(table)
+
+
+def test_a_stress_result_shows_each_kind_of_problem():
+    finding = Finding(Path("failure.toml"), ["a push"], ["requirement"], [], None, [IMPOSSIBLE])
+    passed = ToleranceRow("cut", "ankle-knee", None, None, None, None, [], [], 9, 1.0, [])
+    failed = passed._replace(fails_at_s=0.1, scenario=finding.scenario, kinds=["collapse"])
+    claims = [ClaimResult(f"cut={n}s", "cut", n, "holds") for n in range(20)]
+    loss = LossResult(None, 0, [], finding)
+    good = StressResult("robot", Path(), 1, 1, 9, None, [passed] * 9, None, None, ["note " * 99])
+    problems = {
+        "no failure": {},
+        "no run counts": {"tolerance": []},
+        "unfinished": {"complete": False},
+        f"fails with no added fault ({IMPOSSIBLE})": {"baseline": finding._replace(faults=[])},
+        "cut ankle-knee fails at 0.1 s (collapse)": {"tolerance": [passed, failed, passed]},
+        "loss=5% is unconfirmed": {
+            "claims": [*claims, ClaimResult("loss=5%", "loss", 0.05, "unconfirmed"), *claims]
+        },
+        "cut=0s fails": {"claims": [claims[0]._replace(status="fails", finding=finding)]},
+        "fails with a push": {"loss": loss},
+        "with a push": {"bursts": loss},
+        "a push": {"search": SearchResult(1, 0, 1, 1, None, None, [finding])},
+    }
+    for text, fields in problems.items():
+        assert text in saferepr(good._replace(**fields))
+    assert f"tolerance={good.tolerance!r}" in str(good)

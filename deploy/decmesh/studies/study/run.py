@@ -8,7 +8,7 @@
 - Rows are in the order of the grid, regardless of the order in which runs finish.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property, partial
 from operator import attrgetter
 from pathlib import Path
@@ -20,10 +20,9 @@ from decmesh.metrics.injected.fault_free import first_baseline_differs
 from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.requirements import check_in_process, check_requirements
 from decmesh.metrics.measures.names import covered_by, measure_names
-from decmesh.scenario.messages.link_overrides import link_override_notes
-from decmesh.scenario.messages.stimulus_notes import stimulus_notes
-from decmesh.scenario.requirements import requirement_notes
+from decmesh.scenario.notes import run_notes
 from decmesh.scenario.schema.tables import SEED_LIMIT
+from decmesh.scenario.uses import STUDY
 from decmesh.studies.run_status import COLLAPSE_CHECKED, FAILED, stored_status
 from decmesh.studies.study.design import Point, cell_of
 from decmesh.studies.study.outages import lacks_outage_evidence
@@ -76,13 +75,12 @@ class Study:
         options: StudyGate = NO_GATE,
         on_row: Callable[[Row], object] = lambda _row: None,
         on_note: Callable[[str], object] = lambda _line: None,
-        further_notes: Callable[[Scenario], Iterable[str]] = lambda _scenario: (),
     ) -> None:
         """Prepare a study; `settings` apply to all runs.
 
         Seeds count up from the scenario's `run.seed`. With `further`, the measures that need a
-        second run are computed too. `on_note` receives each distinct note about a stimulus file or
-        an overridden link fault, and the `further_notes` on each scenario, up to `NOTES_MAX`.
+        second run are computed too. `on_note` receives each distinct note on a run, up to
+        `NOTES_MAX`.
         """
         self.rows: list[Row] = []
         """All rows so far, in the order requested."""
@@ -104,7 +102,7 @@ class Study:
         )
         self._seeds = seeds
         self._on_row = on_row
-        self._on_note, self._further_notes = on_note, further_notes
+        self._on_note = on_note
         self._notes: set[str] = set()
         self._tried: set[Source] = set()
         self._latest: tuple[Point, Scenario] | None = None
@@ -179,9 +177,7 @@ class Study:
         check_in_process(scenario)
         reject_serial_chips(scenario, "a study")
         check_emulation(scenario)
-        self._report_notes(*link_override_notes(scenario, settings), *stimulus_notes(scenario))
-        self._report_notes(*requirement_notes(scenario.requirements))
-        self._report_notes(*self._further_notes(scenario))
+        self._report_notes(*run_notes(scenario, settings, STUDY))
         self._latest = others, scenario
         return scenario
 

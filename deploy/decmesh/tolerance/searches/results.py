@@ -1,9 +1,10 @@
 """The results of `decmesh stress`. `as_json` gives the output of `--json`."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
+from decmesh.tabular.brief_repr import all_fields, brief_repr
 from decmesh.tabular.json_types import to_json_types
 from decmesh.tolerance.plans.kinds import FAULT_KINDS
 from decmesh.tolerance.searches.loss import LossPoint
@@ -256,3 +257,41 @@ class StressResult(NamedTuple):
             for row in values["tolerance"]:
                 del row["holder"]
         return values | {"other_findings": self.other_findings}
+
+    def __repr__(self) -> str:
+        unfinished = "" if self.complete else ", unfinished"
+        runs = f"{self.runs:,} run{'s' * (self.runs != 1)}{unfinished}"
+        problems = list(_problems(self)) or ["no failure"]
+        return brief_repr(f"StressResult of {self.scenario}: {runs}", problems)
+
+    def __str__(self) -> str:
+        return all_fields(self)
+
+
+def _problems(result: StressResult) -> Iterator[str]:
+    """Yield a clause for each failure and unconfirmed claim, the most serious first."""
+    yield from _failed_plans(result.baseline, result.late_baseline)
+    for status, verb in (("fails", "fails"), ("unconfirmed", "is unconfirmed")):
+        for claim in (each for each in result.claims if each.status == status):
+            yield f"{claim.claim} {verb}{_cause(claim.finding) if claim.finding else ''}"
+    outages = [row for row in result.tolerance if row.scenario is not None]
+    yield from (_failed_outage(row) for row in outages if row.is_basic)
+    yield from _failed_plans(result.loss.finding if result.loss else None)
+    yield from _failed_plans(*(result.search.findings if result.search else ()))
+    if result.tested_nothing:
+        yield "no run counts for has_findings"
+    yield from (_failed_outage(row) for row in outages if not row.is_basic)
+    yield from _failed_plans(result.bursts.finding if result.bursts else None)
+
+
+def _failed_plans(*findings: Finding | None) -> Iterator[str]:
+    for finding in filter(None, findings):
+        yield f"fails with {' and '.join(finding.faults) or 'no added fault'}{_cause(finding)}"
+
+
+def _failed_outage(row: ToleranceRow) -> str:
+    return f"{row.fault} {row.target} fails at {row.fails_at_s:g} s{_cause(row)}"
+
+
+def _cause(failure: Finding | ToleranceRow) -> str:
+    return f" ({', '.join(failure.requirements or failure.kinds)})"
