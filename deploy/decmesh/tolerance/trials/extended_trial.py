@@ -64,10 +64,10 @@ class ExtendedTrial(NamedTuple):
         if any(reason.category is Category.LATER_FAILURE for reason in reasons):
             problems += filter(gate.counts, map(Reason.of, follow_up.problems))
         is_complete = judged.complete and not follow_up.fell
-        doubts = (reason.message for reason in reasons if reason.category is Category.UNDECIDED)
+        undecided = (each.message for each in reasons if each.category is Category.UNDECIDED)
         return ExtendedResult(
             TrialResult(is_complete, tuple(problems)),
             follow_up.simulated_s,
-            next(doubts, None),
+            next(undecided, None),
             follow_up.notes or (),
         )
