@@ -12,7 +12,7 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.injected.ledger import faults_in_range
+from decmesh.metrics.injected.fault_log import faults_in_range
 from decmesh.metrics.posture.foot_margin import cop_m
 from decmesh.plots.fault_marks import COLOUR, SHADE
 from decmesh.plots.figures import STYLE, WIDTH_IN

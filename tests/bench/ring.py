@@ -13,7 +13,7 @@ from matplotlib.figure import Figure, SubFigure
 from matplotlib.patches import FancyArrowPatch
 from PIL import Image
 
-from decmesh.metrics.injected.ledger import faults_in_range
+from decmesh.metrics.injected.fault_log import faults_in_range
 from decmesh.plots.drawing import INK, board_colour
 from decmesh.plots.fault_marks import SHADE
 from decmesh.plots.figures import STYLE, WIDTH_IN

@@ -96,7 +96,7 @@ def test_the_properties_of_every_command_agree_with_its_fields_and_its_interval(
     assert found.stimulus == getattr(command, "stimulus", None)
     assert bool(found.reference) == hasattr(command, "reference_rad")
     assert bool(found.force) == any(name.endswith("_n") for name in command.__struct_fields__)
-    intervals = RunAnalysis(replace(short(), events=[(7, command)])).ledger.intervals
+    intervals = RunAnalysis(replace(short(), events=[(7, command)])).fault_log.intervals
     if found.force or found.reference or found.stimulus:
         assert [each.first_tick for each in intervals] == [7]
     elif intervals:

@@ -64,7 +64,7 @@ def test_the_repeat_ends_a_fault_whose_end_the_fall_prevented():
     fell_s = RunAnalysis(recorded(True)).simulated_s
     fault = f"at_s={fell_s - 0.02:.3f}, do='motor', joint='ankle', fault='off', duration_s=0.05"
     analysis = judged(recorded(True, f"event=[{{{fault}}}]"))
-    assert analysis.ledger.intervals[0].end_tick == analysis.trajectory.end_tick
+    assert analysis.fault_log.intervals[0].end_tick == analysis.trajectory.end_tick
     assert analysis.status == "inconclusive"
 
 

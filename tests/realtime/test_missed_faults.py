@@ -32,7 +32,7 @@ def lost(run):
 
 
 def missed_ticks(run):
-    return [fault.requested.first_tick for fault in RunAnalysis(run).ledger.without_effect]
+    return [fault.requested.first_tick for fault in RunAnalysis(run).fault_log.without_effect]
 
 
 def test_a_sensor_fault_between_two_samples_is_lost():

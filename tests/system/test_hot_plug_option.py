@@ -77,7 +77,7 @@ def test_killed_boards_are_unplugs_that_save_exactly(make_rig):
     assert summary()["deaths"] == []
     analysis = RunAnalysis(read_recording(Path("out")))
     assert analysis.follow_up.simulated_s == 20
-    assert sorted(fault.board for fault in analysis.ledger.applied) == [1, 2, 2]
+    assert sorted(fault.board for fault in analysis.fault_log.applied) == [1, 2, 2]
     assert decmesh("replay", "out").returncode == ExitCode.OK
     assert decmesh("save", "out", "--out=saved.toml").returncode == ExitCode.OK
     assert "not exact" not in Path("saved.toml").read_text()
@@ -120,7 +120,9 @@ def test_a_launched_realtime_board_can_be_killed_and_plugged_in(make_rig):
     control(rig, "stop")
     run.wait(TIMEOUT_S)
     assert summary()["deaths"] == []
-    assert 2 in [fault.board for fault in RunAnalysis(read_recording(Path("out"))).ledger.applied]
+    assert 2 in [
+        fault.board for fault in RunAnalysis(read_recording(Path("out"))).fault_log.applied
+    ]
 
 
 def test_an_in_process_run_is_rejected():

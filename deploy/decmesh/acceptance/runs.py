@@ -58,7 +58,7 @@ class OwnRun(NamedTuple):
 def own_numbers(analysis: RunAnalysis) -> Numbers:
     """Return the values that a test reports besides the judgement."""
     return {
-        FAULTS: sum(not fault.without_effect for fault in analysis.ledger.applied),
+        FAULTS: sum(not fault.without_effect for fault in analysis.fault_log.applied),
         ADVISES_RULES: advises_rules(analysis.trajectory),
         OVERRUNS: _listed_overruns(analysis.trajectory),
     }

@@ -246,7 +246,7 @@ class RecordedRun:
         state = int(run.state[row, board])
         notes = [
             fault.effect_text
-            for fault in self.analysis.ledger.intervals
+            for fault in self.analysis.fault_log.intervals
             if fault.kind is FaultKind.SENSOR
             and fault.joint == joint
             and fault.first_tick <= tick < fault.end_tick

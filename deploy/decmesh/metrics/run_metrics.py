@@ -13,7 +13,7 @@ from typing import Literal, NamedTuple, Self
 import numpy as np
 
 from decmesh.metrics.injected.event_timeline import EventEntry, Span, event_entries, timeline
-from decmesh.metrics.injected.ledger import Ledger
+from decmesh.metrics.injected.fault_log import FaultLog
 from decmesh.metrics.network.bus import BusSummary, bus_summary
 from decmesh.metrics.network.consensus_summary import (
     LatencySummary,
@@ -378,9 +378,9 @@ class RunMetrics:
     # Network and events
 
     @cached_property
-    def ledger(self) -> Ledger:
+    def fault_log(self) -> FaultLog:
         """The faults that were requested, and those that were applied."""
-        return Ledger(self.trajectory, self.realtime_times)
+        return FaultLog(self.trajectory, self.realtime_times)
 
     @cached_property
     def bus(self) -> BusSummary | None:
@@ -404,7 +404,7 @@ class RunMetrics:
         """The recovery times after links were healed. The link between the ankles has none."""
         if self.legs:
             return slower_heals([leg.heals for leg in self.legs.values()])
-        return heal_timings(self.trajectory, self.epochs, self.ledger.heals)
+        return heal_timings(self.trajectory, self.epochs, self.fault_log.heals)
 
     @cached_property
     def spans(self) -> list[Span]:

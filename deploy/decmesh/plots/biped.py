@@ -15,7 +15,7 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Rectangle
 from matplotlib.ticker import MaxNLocator
 
-from decmesh.metrics.injected.ledger import faults_in_range
+from decmesh.metrics.injected.fault_log import faults_in_range
 from decmesh.plots.decimation import min_max
 from decmesh.plots.drawing import (
     INK,

@@ -18,7 +18,7 @@ from matplotlib.figure import Figure
 from matplotlib.text import Text
 from matplotlib.ticker import LogFormatter, LogFormatterMathtext, MaxNLocator
 
-from decmesh.metrics.injected.ledger import faults_in_range
+from decmesh.metrics.injected.fault_log import faults_in_range
 from decmesh.metrics.posture.indices import finite_orientations, samples
 from decmesh.plots import drawing
 from decmesh.plots.decimation import (

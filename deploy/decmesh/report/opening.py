@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from decmesh.metrics.failsafe import failsafe_summary, fallback_lines, state_lines
+from decmesh.metrics.injected.fault_log import faults_in_range
 from decmesh.metrics.injected.faults import fault_list
-from decmesh.metrics.injected.ledger import faults_in_range
 from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.judging.verdict_text import main_reason, warning_lines
 from decmesh.metrics.network.redundancy import lost_redundancy, redundancy_lines

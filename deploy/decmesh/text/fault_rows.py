@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from math import inf
 from typing import NamedTuple
 
+from decmesh.metrics.injected.fault_log import faults_in_range
 from decmesh.metrics.injected.faults import Fault, FaultKind
-from decmesh.metrics.injected.ledger import faults_in_range
 from decmesh.metrics.network.heals import HealTiming
 from decmesh.metrics.network.plugs import PlugTiming
 from decmesh.metrics.summary import Summary

@@ -2,7 +2,7 @@
 
 Link faults are derived from the recorded commands, and board states and absences from the recorded
 torque frames. Only the initial conditions are taken from the scenario. Spans are for display:
-checks read the ledger.
+checks read the fault log.
 """
 
 from collections.abc import Iterator

@@ -1,6 +1,6 @@
 """The intervals in which faults and disturbances were active, each with its kind and its target.
 
-The ledger lists them, and the timeline draws them. A check selects them by their typed fields,
+The fault log lists them, and the timeline draws them. A check selects them by typed fields,
 never by their texts. Consequences of a fault, such as a partition, are not listed.
 """
 

@@ -1,4 +1,4 @@
-"""The only replay of a run's fault commands. The ledger, the timeline and all checks read it.
+"""The only replay of a run's fault commands, which the fault log and the timeline read.
 
 It depends only on the scenario and the events, so all views of a run's rows share one history. Its
 intervals are not limited to the run: readers clip them.

@@ -66,8 +66,11 @@ def run_caveats(
         "controller-fault": VerdictKind.CONTROLLER_FAULT in kinds,
         "ignored-fault": bool(run.trajectory.ignored_faults)
         and VerdictKind.LOST_EVENT not in allow,
-        "no-outage": bool(run.ledger.missed_outages),
-        **{f"no-{side}-outage": bool(leg.ledger.missed_outages) for side, leg in run.legs.items()},
+        "no-outage": bool(run.fault_log.missed_outages),
+        **{
+            f"no-{side}-outage": bool(leg.fault_log.missed_outages)
+            for side, leg in run.legs.items()
+        },
         "no-end": run.trajectory.ending not in NATURAL_ENDINGS,
         "no-start": run.trajectory.start_tick > 0,
         "later-fall": falls_later,

@@ -1,7 +1,7 @@
 """The faults that preceded a fall, as terminal, summary, report and live page name them."""
 
+from decmesh.metrics.injected.fault_log import faults_in_range
 from decmesh.metrics.injected.faults import CAUSES_MAX, fault_list
-from decmesh.metrics.injected.ledger import faults_in_range
 from decmesh.metrics.posture.collapse import Collapse, describe_collapse
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import FELL, undriven_clauses

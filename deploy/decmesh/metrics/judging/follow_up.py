@@ -12,8 +12,8 @@ from typing import Annotated, Any, NamedTuple, Self
 
 from msgspec import UNSET, Meta, Struct, UnsetType, ValidationError, convert, structs
 
+from decmesh.metrics.injected.fault_log import FaultLog
 from decmesh.metrics.injected.faults import Fault
-from decmesh.metrics.injected.ledger import Ledger
 from decmesh.metrics.injected.lost_events import FaultId, LostEvent
 from decmesh.metrics.judging.durations import lasting_end, loss_end, timed_end
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict, VerdictKind
@@ -176,9 +176,9 @@ def open_faults(
     horizon_tick = lasting_end(scenario, run.end_tick)
     planned = _planned(run, facts, horizon_tick)
     # Without a follow-up, constant link conditions are a property of the robot.
-    initial = set() if is_followed else set(Ledger(replace(planned, events=[])).intervals)
+    initial = set() if is_followed else set(FaultLog(replace(planned, events=[])).intervals)
     found = []
-    for fault in Ledger(planned).intervals:
+    for fault in FaultLog(planned).intervals:
         if is_followed and fault.is_lasting_change:
             held = fault._replace(end_tick=horizon_tick)
             found.append(OpenFault(held, horizon_tick, is_lasting=True))

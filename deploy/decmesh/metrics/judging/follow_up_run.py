@@ -181,11 +181,11 @@ def _failover_end_tick(own: RunMetrics, longer: RunMetrics) -> int | None:
 
 def _acted_later(own: RunMetrics, longer: RunMetrics) -> tuple[FaultId, ...]:
     """Return the faults that outlast the run, and act only in the longer one."""
-    acted = {fault.id for fault in longer.ledger.applied}
-    acted -= {fault.id for fault in longer.ledger.without_effect}
+    acted = {fault.id for fault in longer.fault_log.applied}
+    acted -= {fault.id for fault in longer.fault_log.without_effect}
     return tuple(
         fault.id
-        for fault in own.ledger.without_effect
+        for fault in own.fault_log.without_effect
         if fault.id in acted and fault.requested.end_tick >= own.trajectory.end_tick
     )
 

@@ -108,7 +108,7 @@ def _follows_fault(metrics: RunMetrics, kinds: Sequence[str]) -> bool:
     return any(
         fault.first_tick <= failed_tick
         and not (fault.kind is FaultKind.OUTAGE and (fault.joint, fault.first_tick) in by_host)
-        for fault in metrics.ledger.intervals
+        for fault in metrics.fault_log.intervals
     )
 
 

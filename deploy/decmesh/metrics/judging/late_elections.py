@@ -19,7 +19,7 @@ def election_values(own: RunMetrics, longer: RunMetrics) -> dict[str, float | No
     required = (parse_requirement(text).measure for text in scenario.requirements)
     names = [name for name in required if measure_of(name).rates_elections]
     last_start_tick = (epoch_numbers(own.trajectory).stop - 1) * scenario.election.period_ticks
-    if all(fault.requested.first_tick <= last_start_tick for fault in own.ledger.faults):
+    if all(fault.requested.first_tick <= last_start_tick for fault in own.fault_log.faults):
         return {}
     return {name: _value(longer, name) for name in names}
 

@@ -9,8 +9,8 @@ a load-bearing joint that moves without drive.
 from collections.abc import Collection, Sequence
 from math import ceil
 
+from decmesh.metrics.injected.fault_log import FaultLog
 from decmesh.metrics.injected.faults import CAUSES_MAX, Fault, FaultKind, fault_list
-from decmesh.metrics.injected.ledger import Ledger
 from decmesh.metrics.judging.follow_up import FollowUp, OpenFault, can_follow
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, VerdictKind
@@ -86,7 +86,7 @@ def late_fault_line(run: Trajectory) -> str | None:
     kinds = FaultKind.LINK, FaultKind.SENSOR, FaultKind.MOTOR
     remaining = {(tick, kind) for tick, _ in heal_commands(run) for kind in kinds}
     started = (
-        each for each in Ledger(run).intervals if (each.first_tick, each.kind) not in remaining
+        each for each in FaultLog(run).intervals if (each.first_tick, each.kind) not in remaining
     )
     share = 1.0 if ends_without_drive(run) else min(1.0, run.end_tick * run.tick_s / FULL_RUN_S)
     late = [fault for fault in started if _is_late(run, fault, share)]

@@ -276,7 +276,7 @@ def _recovery_ms(run: RunMetrics, name: str) -> float | None:
 def _lacks_repair(run: RunMetrics) -> bool:
     """Return whether a run has a cut or an outage, but no repair from which to measure."""
     is_bridged = run.trajectory.scenario.spare_links and not run.failed_elections
-    cuts = (fault.kind is FaultKind.CUT and not is_bridged for fault in run.ledger.applied)
+    cuts = (fault.kind is FaultKind.CUT and not is_bridged for fault in run.fault_log.applied)
     return _has_no_repair(run) and (any(cuts) or any(electing_outages(run.trajectory)))
 
 

@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 import numpy as np
 
+from decmesh.metrics.injected.fault_log import FaultLog
 from decmesh.metrics.injected.faults import FaultKind
-from decmesh.metrics.injected.ledger import Ledger
 from decmesh.metrics.posture.joint_limits import on_stops
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_spans
@@ -55,7 +55,7 @@ def standstill_cause(run: Trajectory, safe: SafeBoard) -> str | None:
     settings, end = run.scenario.boards[board], tick - run.start_tick
     if settings.sensors.encoder_step_rad or any(
         fault.first_tick <= tick < fault.end_tick + _recovery_ticks(settings)
-        for fault in Ledger(run).intervals
+        for fault in FaultLog(run).intervals
         if fault.joint == safe.joint
         and (fault.kind is not FaultKind.MOTOR or fault.mode == "jammed")
     ):
@@ -82,7 +82,7 @@ def _fault_ticks(run: Trajectory, board: int) -> Sequence[tuple[int, int]]:
     has_links = board not in run.scenario.holders
     return [
         (fault.first_tick, fault.end_tick + _recovery_ticks(settings))
-        for fault in Ledger(run).intervals
+        for fault in FaultLog(run).intervals
         if (has_links and fault.kind in (FaultKind.CUT, FaultKind.OUTAGE))
         or (fault.joint == settings.joint and fault.kind in (FaultKind.SENSOR, FaultKind.OUTAGE))
     ]

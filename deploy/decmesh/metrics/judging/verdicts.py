@@ -98,7 +98,7 @@ def _not_reached(run: Trajectory) -> str:
 def lost_events(metrics: RunMetrics) -> Iterator[LostEvent]:
     """Yield the warnings about events without effect. They keep their fault, unlike `verdicts`."""
     run = metrics.trajectory
-    yield from metrics.ledger.lost
+    yield from metrics.fault_log.lost
     yield from (ignored_fault_warning(run.scenario, fault) for fault in run.ignored_faults)
     if run.scenario.realtime is not None and run.ending == COMPLETE:
         late_plugs = late_plug_lines(metrics.plugs, run.tick_s)

@@ -112,5 +112,6 @@ def _has_unplug(scenario: Scenario) -> bool:
 def _requests_electing_outage(leg: RunMetrics) -> bool:
     holders = leg.trajectory.scenario.holders
     return any(
-        fault.kind is FaultKind.OUTAGE and fault.board not in holders for fault in leg.ledger.faults
+        fault.kind is FaultKind.OUTAGE and fault.board not in holders
+        for fault in leg.fault_log.faults
     )

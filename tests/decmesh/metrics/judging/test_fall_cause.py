@@ -6,7 +6,7 @@ import pytest
 
 from decmesh.live.finished_runs import outcome_view
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.injected.ledger import faults_in_range
+from decmesh.metrics.injected.fault_log import faults_in_range
 from decmesh.metrics.judging.fall_cause import fall_cause
 from decmesh.recording.reading import read_recording
 from decmesh.report.opening import opening

@@ -1,4 +1,4 @@
-"""The ledger of a run: each fault that was requested, when it applied, or why it had no effect.
+"""The fault log of a run: each requested fault, when it applied, or why it had no effect.
 
 It also lists the intervals of all faults, pushes and lasting changes, which the checks read.
 
@@ -73,7 +73,7 @@ class InjectedFault(NamedTuple):
         return FaultId(self.kind, self.board, self.requested.first_tick)
 
 
-class Ledger:
+class FaultLog:
     """The injected faults of a run. `times` are the traces of its realtime boards."""
 
     def __init__(self, run: Trajectory, times: RealtimeTimes | None = None) -> None:
@@ -275,7 +275,7 @@ class Ledger:
 
 def faults_in_range(run: Trajectory) -> list[Fault]:
     """Return the faults, pushes and support motions that overlap the time range, by their start."""
-    found = (fault for fault in Ledger(run).intervals if fault.kind is not FaultKind.CHANGE)
+    found = (fault for fault in FaultLog(run).intervals if fault.kind is not FaultKind.CHANGE)
     return sorted(
         (each for each in found if each.end_tick > run.start_tick), key=attrgetter("first_tick")
     )

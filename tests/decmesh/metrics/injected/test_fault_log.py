@@ -1,4 +1,4 @@
-"""The ledger lists the faults that could not act, and no others."""
+"""The fault log lists the faults that could not act, and no others."""
 
 import sys
 from random import Random
@@ -35,7 +35,7 @@ def analysed(events, name="paper", **settings):
 
 
 def reasons(run):
-    return [fault.without_effect for fault in run.ledger.without_effect]
+    return [fault.without_effect for fault in run.fault_log.without_effect]
 
 
 def warnings(run):
@@ -44,7 +44,7 @@ def warnings(run):
 
 def test_each_fault_has_its_requested_and_applied_ticks():
     events = [at(0.1, UNPLUG, 0.1), at(0.15, MOTOR, 0.2), at(0.3, CUT, 0.1), at(0.5, SENSOR, 0.3)]
-    faults = analysed(events).ledger.faults
+    faults = analysed(events).fault_log.faults
     admitted = faults[0].applied.end_tick
     assert 200 <= admitted < 300
     assert [(fault.kind, fault.requested, fault.applied) for fault in faults] == [
@@ -61,7 +61,7 @@ def test_the_intervals_of_faults_pushes_and_changes_are_typed():
     events = [at(0.1, PUSH, 0.05), at(0.2, drift), at(0.3, bow), at(0.4, MOTOR, 0.01)]
     assert [
         (each.kind, each.first_tick, each.end_tick, each.joint, each.mode, each.is_lasting_change)
-        for each in analysed(events).ledger.intervals
+        for each in analysed(events).fault_log.intervals
     ] == [
         (FaultKind.SENSOR, 200, 600, "hip", "drift", False),
         (FaultKind.MOTOR, 400, 410, "hip", "off", False),
@@ -103,7 +103,7 @@ def test_a_fault_within_another_is_reported_if_that_hides_it(outer, inner, expec
     assert reasons(run) == expected
     assert "lost-event" not in {verdict.kind for verdict in run.verdicts_except(INCIDENTAL)}
     assert len(warnings(run)) == len(expected)
-    assert run.ledger.missed_outages == []
+    assert run.fault_log.missed_outages == []
 
 
 @pytest.mark.parametrize("is_initial", [True, False])
@@ -133,14 +133,16 @@ def test_a_burst_loss_of_1_needs_a_start_too():
 def test_the_cut_of_an_empty_socket_has_no_recovery():
     run = analysed([at(0.1, CUT | {"link": "hip-neck"}, 0.1)], "add-module")
     assert reasons(run) == [Obstacle.EMPTY_SOCKET]
-    assert len(run.ledger.missed_outages) == 1
+    assert len(run.fault_log.missed_outages) == 1
     assert run.heals == []
     assert reasons(analysed([at(0.1, CUT | {"link": "all"}, 0.1)], "add-module")) == []
 
 
 def test_an_unplug_that_stays_in_the_queue_is_a_missed_outage():
     run = analysed([at(0.599, PUSH), at(0.599, UNPLUG)])
-    assert [fault.without_effect for fault in run.ledger.missed_outages] == [Obstacle.NOT_EXECUTED]
+    assert [fault.without_effect for fault in run.fault_log.missed_outages] == [
+        Obstacle.NOT_EXECUTED
+    ]
     assert len(warnings(run)) == 1
 
 
@@ -155,7 +157,7 @@ def test_a_fault_at_exact_rest_is_no_evidence(fault):
     event = at(0.2, fault, 0.1)
     run = analysed([event], **UPRIGHT)
     assert reasons(run) == [Obstacle.RESTED]
-    assert run.ledger.missed_outages == []
+    assert run.fault_log.missed_outages == []
     assert reasons(analysed([at(0.1, PUSH), event], **UPRIGHT)) == []
 
 
@@ -200,8 +202,8 @@ def test_removing_a_fault_without_effect_leaves_the_motion_unchanged(settings):
     for seed in range(40):
         plan = random_plan(seed)
         run = analysed(list(plan.values()), **settings)
-        assert {fault.requested.first_tick for fault in run.ledger.faults} == set(plan)
-        for fault in run.ledger.without_effect:
+        assert {fault.requested.first_tick for fault in run.fault_log.faults} == set(plan)
+        for fault in run.fault_log.without_effect:
             others = [event for tick, event in plan.items() if tick != fault.requested.first_tick]
             expected = analysed(others, **settings).trajectory.angles_rad
             assert np.array_equal(run.trajectory.angles_rad, expected), (seed, fault)
