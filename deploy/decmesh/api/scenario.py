@@ -1,17 +1,19 @@
 """`decmesh.Scenario`: a scenario that a program can build, edit, validate and save."""
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from copy import copy, deepcopy
 from os import PathLike, fspath
 from pathlib import Path
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 from decmesh.api.key_values import key_value
-from decmesh.api.notes import WARNED, show_notes, warn_at_call
+from decmesh.api.notes import WARNED, log_note, show_notes, warn_at_call
 from decmesh.atomic_file import atomic_text
 from decmesh.metrics.judging.requirements import check_requirements
 from decmesh.scenario.messages.key_suggestions import unknown_key
-from decmesh.scenario.messages.replaced_lists import Layers
+from decmesh.scenario.messages.replaced_lists import LISTS, Layers
 from decmesh.scenario.notes import board_notes
 from decmesh.scenario.prepare import Draft, Prepared, prepare, read_draft
 from decmesh.scenario.reading import SCENARIOS, WrittenScenario
@@ -60,6 +62,8 @@ class EditableScenario:
     _layers: Layers = ()
     _warned: frozenset[str] = frozenset()
     """The notes that were issued on loading, which no later call repeats."""
+    _loaded_lists: Mapping[str, object] = MappingProxyType({})
+    """The list objects in `tables`, so that replacing one there counts as setting its key."""
 
     def __init__(
         self, source: str | PathLike[str] | Mapping[str, Any], changes: Changes | None = None
@@ -76,6 +80,7 @@ class EditableScenario:
         """
         if isinstance(source, Mapping):
             self._file, self.tables, self._folders = None, _to_toml_types(source), [Path()]
+            _note_unapplied_base(self.tables)
         else:
             (self._file, self.tables, self._folders), self._layers, _ = read_draft(fspath(source))
             if self._file.parent != SCENARIOS and "extends" in self.tables:
@@ -84,6 +89,7 @@ class EditableScenario:
                 for note in notes:
                     warn_at_call(note)
         self._assigned: tuple[str, ...] = ()
+        self._loaded_lists = {key: self.tables[key] for key in LISTS if key in self.tables}
         for key, value in (changes or {}).items():
             self[key] = value
 
@@ -101,7 +107,9 @@ class EditableScenario:
         """Return other tables, or else a copy of the scenario's own, with their origin."""
         tables = deepcopy(self.tables) if tables is None else tables
         written = WrittenScenario(self._file or UNNAMED, tables, self._folders)
-        return Draft(written, self._layers, self._assigned)
+        loaded = self._loaded_lists.items()
+        replaced = [key for key, entries in loaded if self.tables.get(key) is not entries]
+        return Draft(written, self._layers, tuple(dict.fromkeys((*replaced, *self._assigned))))
 
     def _prepare(self, use: Use) -> Validated:
         prepared = prepare(self._draft(), (), use)
@@ -127,7 +135,7 @@ class EditableScenario:
 
         """
         other = copy(self)
-        other.tables = deepcopy(self.tables)
+        other.tables, other._loaded_lists = deepcopy((self.tables, dict(self._loaded_lists)))  # noqa: SLF001
         for key, value in changes.items():
             other[key] = value
         return other
@@ -200,6 +208,17 @@ class EditableScenario:
         with atomic_text(file.resolve()) as output:
             output.write(scenario_text(tables, base, file.parent, by_joint=True))
         return file
+
+
+def _note_unapplied_base(tables: dict[str, Any]) -> None:
+    """Log a note if a mapping names a base whose values it lacks, as only files are merged."""
+    if isinstance(base := tables.get("extends"), str):
+        with suppress(ScenarioError):
+            if missing := sorted(read_draft(base).written.tree.keys() - tables.keys()):
+                log_note(
+                    f"extends has no effect in a mapping, so {', '.join(missing)} of {base} will"
+                    f" not apply; use decmesh.Scenario({base!r}, changes) instead"
+                )
 
 
 def resolve(

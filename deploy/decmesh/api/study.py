@@ -92,7 +92,9 @@ def study(
 def _log_new_notes(notes: Sequence[str]) -> list[str]:
     """Log the notes on the points that may not be Python warnings, and return the others."""
     logged: list[str] = [
-        note for note in notes if isinstance(note, Note) and note.topic is Topic.EVIDENCE
+        note
+        for note in notes
+        if isinstance(note, Note) and note.topic in (Topic.FILES, Topic.EVIDENCE)
     ]
     if logged:  # These count towards the limit, so its last line must not be a warning either.
         logged += notes[NOTES_MAX:]

@@ -95,7 +95,7 @@ def replaced_list_notes(sources: Layers, tree: dict[str, Any]) -> Iterator[str]:
     layers = [_Layer(*source) for source in sources]
     yield from dropped_board_notes(layers)
     for key in LISTS:
-        yield from _notes(key, layers)
+        yield from _notes(key, layers, tree.get(key))
 
 
 def dropped_board_notes(files: Layers, *, only_partial: bool = False) -> Iterator[str]:
@@ -125,8 +125,8 @@ def dropped_board_notes(files: Layers, *, only_partial: bool = False) -> Iterato
             )
 
 
-def _notes(key: str, layers: Sequence[_Layer]) -> Iterator[str]:
-    """Yield the notes on one list. `layers` starts with the base."""
+def _notes(key: str, layers: Sequence[_Layer], final: object) -> Iterator[str]:
+    """Yield the notes on one list. `layers` starts with the base, and `final` is the result."""
     owners: list[int] = []
     for index, layer in enumerate(layers):
         if key in layer.tree:
@@ -137,9 +137,10 @@ def _notes(key: str, layers: Sequence[_Layer]) -> Iterator[str]:
         old, new = layers[old_index], layers[new_index]
         if new.is_built_in:
             continue
-        count = min(  # A later list may have restored the entries.
-            _dropped(old.tree[key], later.tree[key], standard_form)
-            for later in (new, layers[owners[-1]])
+        count = min(  # A later list or a script may have restored the entries.
+            _dropped(old.tree[key], later, standard_form)
+            for later in (new.tree[key], layers[owners[-1]].tree[key], final)
+            if isinstance(later, list)
         )
         if count and not new.is_explained:
             base = next(layer for layer in reversed(layers[:new_index]) if layer.file)

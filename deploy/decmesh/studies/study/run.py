@@ -34,7 +34,7 @@ from decmesh.studies.study.requirements import (
     row_results,
 )
 from decmesh.studies.study.row_judgement import STATUS, can_judge, late_plugs, row_judgement
-from decmesh.studies.study.source import StudySource, load_source
+from decmesh.studies.study.source import StudySource, load_source, varied_list_notes
 from decmesh.studies.study.task import (
     FURTHER,
     NO_GATE,
@@ -177,7 +177,8 @@ class Study:
         check_in_process(scenario)
         reject_serial_chips(scenario, "a study")
         check_emulation(scenario)
-        self._report_notes(*run_notes(scenario, settings, STUDY))
+        dropped = varied_list_notes(self._source, self._settings, settings)
+        self._report_notes(*dropped, *run_notes(scenario, settings, STUDY))
         self._latest = others, scenario
         return scenario
 

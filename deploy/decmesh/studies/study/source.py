@@ -3,12 +3,14 @@
 from collections.abc import Sequence
 from copy import deepcopy
 
+from decmesh.scenario.messages.replaced_lists import setting_layers
 from decmesh.scenario.messages.unused_keys import Table, written_tables
+from decmesh.scenario.notes import Note
 from decmesh.scenario.prepare import Draft, prepare
 from decmesh.scenario.reading import WrittenScenario, read_scenario
 from decmesh.scenario.settings import apply_setting, in_applicable_order
 from decmesh.scenario.user_code.controllers import MayImport
-from decmesh.scenario.uses import IN_PROCESS_RUN
+from decmesh.scenario.uses import IN_PROCESS_RUN, STUDY, Topic
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import Scenario
 
@@ -28,6 +30,17 @@ def tables_of(source: StudySource, settings: Sequence[str]) -> Table:
     for setting in in_applicable_order(settings):
         list(apply_setting(tree, setting))
     return tree
+
+
+def varied_list_notes(
+    source: StudySource, common: Sequence[str], settings: Sequence[str]
+) -> list[Note]:
+    """Return the notes on entries that a point's `settings` drop and the `common` ones keep."""
+    if not isinstance(source, str) or setting_layers(settings) == setting_layers(common):
+        return []
+    known, notes = (prepare(source, each, STUDY).notes for each in (common, settings))
+    added = (note.replace("--set", "--vary", 1) for note in notes if note not in known)
+    return list(Note.each_of(Topic.FILES, added))
 
 
 def load_source(
