@@ -1,0 +1,128 @@
+"""The result of an exact search.
+
+A pattern specifies which frames of one election are lost. An order assigns the urgencies to the
+boards. A complete search covers all patterns; a bounded one covers those with up to `lost_max`
+lost frames, and gives probabilities as intervals.
+"""
+
+from enum import StrEnum
+from typing import NamedTuple
+
+from decmesh.studies.consensus.case import ConsensusCase
+
+
+class Outcome(StrEnum):
+    """A way in which an election fails. No agreement can coincide with either of the others."""
+
+    SEVERAL_WINNERS = "several winners"
+    NO_WINNER = "no winner"
+    NO_AGREEMENT = "no agreement"
+
+
+class LostFrame(NamedTuple):
+    """A frame that `receiver` would have consumed in `round`, counted from 1."""
+
+    round: int
+    sender: int
+    receiver: int
+
+
+class Example(NamedTuple):
+    """One election: the urgency of each board, and the lost frames in ascending order."""
+
+    urgencies: tuple[float, ...]
+    lost: tuple[LostFrame, ...]
+
+
+class Interval(NamedTuple):
+    """Bounds of a probability.
+
+    They are equal after a complete search, unless the probability is too small for a float.
+    """
+
+    low: float
+    high: float
+
+    @property
+    def is_exact(self) -> bool:
+        """Whether the probability is known, and not only bounded."""
+        return self.low == self.high
+
+
+class Risk(NamedTuple):
+    """The probability of an outcome per election, at one mean loss."""
+
+    loss: float
+    mean: Interval
+    """If all orders are equally likely, as in the sampled measurement."""
+    worst: Interval
+    """For the order in which it is largest."""
+
+
+class Failures(NamedTuple):
+    """The searched patterns that end in one outcome."""
+
+    counts: tuple[int, ...]
+    """Entry k is the number of such patterns with k lost frames, summed over the orders."""
+    examples: tuple[Example, ...]
+    """A smallest pattern for each of the first orders that need the fewest losses."""
+
+    @property
+    def example(self) -> Example | None:
+        """A smallest pattern, or None if no searched pattern has the outcome."""
+        return self.examples[0] if self.examples else None
+
+    @property
+    def fewest_lost(self) -> int | None:
+        """The fewest lost frames that cause the outcome.
+
+        None means never after a complete search, and otherwise not with up to `lost_max`.
+        """
+        return len(self.examples[0].lost) if self.examples else None
+
+
+class OutcomeResult(NamedTuple):
+    """Everything that the search found about one outcome."""
+
+    outcome: Outcome
+    distinct: Failures
+    """With distinct urgencies, in every order."""
+    tied: Failures
+    """With all urgencies equal. Sampling never ties, so this case has no probability."""
+    risks: tuple[Risk, ...]
+    """One for each requested loss, with distinct urgencies."""
+
+
+class Scope(NamedTuple):
+    """The extent of a search."""
+
+    urgencies: tuple[float, ...]
+    """The distinct values, in ascending order. With all urgencies equal, each is the first."""
+    orders: int
+    frames: int
+    """The most frames that can be lost in one election."""
+    frames_vary: bool
+    """Whether some elections have fewer frames, because a silent board sends none."""
+    patterns: int
+    """The searched patterns, summed over the orders."""
+    lost_max: int | None
+    """The most lost frames in a searched pattern; None if the search is complete."""
+    states: int
+    """The network states after merging, summed over rounds and orders."""
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether every pattern was searched, so that an outcome without one never occurs."""
+        return self.lost_max is None
+
+
+class ExactResult(NamedTuple):
+    """The result for one network, protocol and number of rounds."""
+
+    case: ConsensusCase
+    """Its `loss` and `epochs` have no effect on the search."""
+    burst_ticks: float | None
+    """The requested mean length of a burst; None for independent losses."""
+    scope: Scope
+    outcomes: dict[Outcome, OutcomeResult]
+    """All outcomes, in the order of `Outcome`."""
