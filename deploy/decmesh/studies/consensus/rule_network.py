@@ -5,7 +5,7 @@ depend on their number. Rules keep their state from one epoch to the next.
 """
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from math import nan
 
 import numpy as np
@@ -16,7 +16,7 @@ from decmesh.studies.consensus.draws import link_roots, uniform
 from decmesh.studies.consensus.graphs import arc_table
 from decmesh.studies.consensus.round_cost import message_bytes, round_ticks
 from module_agent.firmware.config import ElectionConfig
-from module_agent.firmware.controller import FaultError
+from module_agent.firmware.controller import ElectionRule, FaultError
 from module_agent.firmware.election.elector import urgency
 from module_agent.firmware.election.epochs import Election, Gossip, ReceivedGossip
 from module_agent.firmware.election.protocols import NodeConfig
@@ -30,23 +30,61 @@ class ProtocolFailedError(Exception):
     """A custom rule raised an exception or returned an invalid vote."""
 
 
+class Wiring:
+    """The links of the boards of one case, and the construction of their elections."""
+
+    def __init__(self, case: ConsensusCase) -> None:
+        self._case, table = case, arc_table(case.topology)
+        self.senders: list[list[int]] = [[] for _ in range(case.boards)]
+        """For each board, the sender behind each of its links."""
+        self.arcs = []
+        """Sender, receiver and the receiver's link index, in the order of the arc table."""
+        for sender, receiver in zip(table.senders.tolist(), table.receivers.tolist(), strict=True):
+            self.arcs.append((sender, receiver, len(self.senders[receiver])))
+            self.senders[receiver].append(sender)
+        self._rosters = [self._roster(present) for present in table.present.tolist()]
+
+    def links(self, round_: int) -> list[list[int]]:
+        """Return, for each board, the links from which it expects a frame in a round."""
+        return self._rosters[(round_ - 1 - self._case.variant.delay_rounds) % len(self._rosters)]
+
+    def election(
+        self, board: int, factory: Callable[[NodeConfig], ElectionRule] | None = None
+    ) -> Election:
+        """Build a board's election, with a rule from `factory` or else from the case's protocol."""
+        case, protocol, senders = self._case, self._case.variant.protocol, self.senders[board]
+        voters = protocol.properties.voters(case.boards)
+        config = ElectionConfig(case.period_ticks, case.rounds, keeps_last=False, voters=voters)
+        node = NodeConfig(board, case.boards, tuple(senders), config, case.seed)
+        rule = (factory or protocol.factory)(node)
+        return Election(config, rule, board=board, neighbours=senders)
+
+    def failure(
+        self, fault: FaultError, board: int, epoch: int, round_: int
+    ) -> ProtocolFailedError:
+        """Return the error that reports a board's fault."""
+        case = self._case
+        place = f"{case.topology.label(board)}, epoch {epoch}, round {round_}"
+        reason = "; ".join(fault.summary.splitlines()[:2])
+        return ProtocolFailedError(f"{case.variant.protocol.label} failed on {place}: {reason}")
+
+    def _roster(self, present: Sequence[bool]) -> list[list[int]]:
+        """Return the links of each board that exist in one round of the schedule."""
+        links: list[list[int]] = [[] for _ in range(self._case.boards)]
+        for (_, receiver, link), exists in zip(self.arcs, present, strict=True):
+            if exists:
+                links[receiver].append(link)
+        return links
+
+
 class RuleNetwork:
     """The boards of one case."""
 
     def __init__(self, case: ConsensusCase) -> None:
         self._case, table = case, arc_table(case.topology)
         self._table, self._roots = table, link_roots(case.seed, table.senders, table.receivers)
-        ends = list(zip(table.senders.tolist(), table.receivers.tolist(), strict=True))
-        senders: list[list[int]] = [[] for _ in range(case.boards)]
-        self._arcs = []
-        """Sender, receiver and the receiver's link index, in the order of the arc table."""
-        for sender, receiver in ends:
-            self._arcs.append((sender, receiver, len(senders[receiver])))
-            senders[receiver].append(sender)
-        self._rosters = [self._roster(present) for present in table.present.tolist()]
-        self._elections = [
-            self._election(board, neighbours) for board, neighbours in enumerate(senders)
-        ]
+        self._wiring = Wiring(case)
+        self._elections = [self._wiring.election(board) for board in range(case.boards)]
 
     def run_epoch(self, number: int) -> Epoch:
         """Run one election. Raises `ProtocolFailedError`."""
@@ -94,33 +132,15 @@ class RuleNetwork:
                 break
         return Epoch(number, agreed, enabled)
 
-    def _election(self, board: int, senders: Sequence[int]) -> Election:
-        case, protocol = self._case, self._case.variant.protocol
-        voters = protocol.properties.voters(case.boards)
-        config = ElectionConfig(case.period_ticks, case.rounds, keeps_last=False, voters=voters)
-        rule = protocol.factory(NodeConfig(board, case.boards, tuple(senders), config, case.seed))
-        return Election(config, rule, board=board, neighbours=senders)
-
-    def _roster(self, present: Sequence[bool]) -> list[list[int]]:
-        """Return the links of each board that exist in one round of the schedule."""
-        links: list[list[int]] = [[] for _ in range(self._case.boards)]
-        for (_, receiver, link), exists in zip(self._arcs, present, strict=True):
-            if exists:
-                links[receiver].append(link)
-        return links
-
     def _step(self, number: int, round_: int, urgencies: Sequence[float], inboxes: Inboxes) -> None:
         case = self._case
         tick = number * case.period_ticks + round_
-        rosters = self._rosters[(round_ - 1 - case.variant.delay_rounds) % len(self._rosters)]
+        rosters = self._wiring.links(round_)
         for board, election in enumerate(self._elections):
             try:
                 election.tick(tick, urgencies[board], inboxes.get(board, ()), rosters[board])
             except FaultError as fault:
-                place = f"{case.topology.label(board)}, epoch {number}, round {round_}"
-                reason = "; ".join(fault.summary.splitlines()[:2])
-                line = f"{case.variant.protocol.label} failed on {place}: {reason}"
-                raise ProtocolFailedError(line) from fault
+                raise self._wiring.failure(fault, board, number, round_) from fault
 
     def _send(self, number: int, round_: int, inboxes: Inboxes) -> list[int]:
         """Deliver the frames that are not lost; return the sizes of all messages sent."""
@@ -129,7 +149,7 @@ class RuleNetwork:
         arrives = uniform(self._roots, number * case.period_ticks + round_, LOSS) >= case.loss
         compact, delivered = case.variant.compact, arrives.tolist()
         for arc in np.flatnonzero(present).tolist():
-            sender, receiver, link = self._arcs[arc]
+            sender, receiver, link = self._wiring.arcs[arc]
             gossip = self._elections[sender].sent
             if not gossip.silent:
                 payload = len(gossip.payload)
