@@ -7,7 +7,8 @@
    again from its constructor and checked in each step (`custom_board`).
 """
 
-from collections.abc import Hashable, Sequence
+from collections import defaultdict, deque
+from collections.abc import Hashable
 from copy import copy
 
 from decmesh.studies.consensus.case import ConsensusCase
@@ -37,6 +38,8 @@ class BoardStates:
         self.enabled: list[bool] = []
         """The enabling variable y, which is latched in the last round."""
         self._histories: list[History] = []
+        self._merged: defaultdict[int, deque[History]] = defaultdict(deque)
+        """For a custom rule, the further histories of a state. Its steps test them in turn."""
         self._elections: dict[int, Election] = {}
         self._states: dict[Hashable, int] = {}
         self._sent: list[Gossip] = []
@@ -79,7 +82,7 @@ class BoardStates:
         board, round_ = history.board, history.round
         try:
             if self._custom:
-                election, rule_state = self._custom[board].run(history)
+                election, rule_state = self._run_custom(history, previous)
             else:
                 election, rule_state = self._run_built_in(history, previous)
         except FaultError as fault:
@@ -88,16 +91,26 @@ class BoardStates:
         state = self._states.setdefault(key, len(self))
         if state == len(self):
             self._add(history, election)
+        elif self._custom and round_ < self.case.rounds:
+            self._merged[state].append(history)
         return state
 
+    def _run_custom(self, history: History, previous: int | None) -> tuple[Election, Hashable]:
+        equivalent = None
+        if previous is not None and (merged := self._merged.get(previous)):
+            merged.rotate()
+            equivalent = merged[0].followed_by(self.gossip[previous], history.received)
+        election, rule_state = self._custom[history.board].run(history, equivalent)
+        return election, (rule_state, repr(election.sent))
+
     def _run_built_in(self, history: History, previous: int | None) -> tuple[Election, Hashable]:
-        """The attributes of a built-in rule are immutable, and it ignores `Round.complete`."""
         if previous is None:
             election = self.wiring.election(history.board)
         else:
             election = _copied(self._elections[previous])
-        links: Sequence[int] = self.wiring.links(history.round)[history.board]
+        links = self.wiring.links(history.round)[history.board]
         election.tick(history.round, history.urgency, history.received, links)
+        # The attributes of a built-in rule are immutable, and it ignores `Round.complete`.
         return election, tuple(vars(election.rule).values())
 
     def _add(self, history: History, election: Election) -> None:

@@ -11,10 +11,14 @@ from random import Random
 from typing import NamedTuple
 
 from decmesh.studies.consensus.exact.board_states import BoardStates
-from decmesh.studies.consensus.exact.custom_board import RuleRejectedError
+from decmesh.studies.consensus.exact.custom_board import (
+    MAKE_DETERMINISTIC,
+    RuleRejectedError,
+    rejection,
+)
 from decmesh.studies.consensus.rule_network import ProtocolFailedError
 from module_agent.firmware.controller import FaultError
-from module_agent.firmware.election.epochs import Election, ReceivedGossip
+from module_agent.firmware.election.epochs import ReceivedGossip
 
 RANDOM_PATTERNS = 40
 _LOSSES = (0.1, 0.3, 0.5, 0.8)
@@ -99,4 +103,6 @@ def _replay(states: BoardStates, pattern: Pattern) -> None:
 
 
 def _rejection(states: BoardStates, board: int, round_: int) -> RuleRejectedError:
-    return RuleRejectedError(f"{board} {round_}")
+    place = f"round {round_} on {states.case.topology.label(board)}"
+    problem = f"its vote in {place} differs between the search and a replay on new boards"
+    return rejection(states.case, problem, MAKE_DETERMINISTIC)
