@@ -1,7 +1,7 @@
 """The limits of an exact search.
 
 They count work and not time, so the same request gives the same result on every machine. One unit
-of work is the extension of one partial network state by one board, which takes about 0.3 µs.
+of work is the extension of one partial network state by one board, which takes about 0.5 µs.
 """
 
 from collections.abc import Callable

@@ -10,8 +10,17 @@ from typing import NamedTuple
 from decmesh.studies.consensus.exact.board_states import BoardStates
 from decmesh.studies.consensus.exact.budget import MOVES_MAX, SUBSET_WORK, Budget, step_work
 from decmesh.studies.consensus.exact.packing import Packing
+from decmesh.studies.consensus.rule_network import ProtocolFailedError
 
 UNSEARCHED = -1
+
+
+class MoveFailedError(Exception):
+    """A custom rule failed. `pattern` has the frames that its board lost in that round."""
+
+    def __init__(self, line: str, pattern: int) -> None:
+        super().__init__(line)
+        self.pattern = pattern
 
 
 class Move(NamedTuple):
@@ -63,8 +72,11 @@ class Moves:
         for lost in subsets:
             if lost & sending == lost and lost.bit_count() <= lost_max:
                 inbox = (None if lost >> n & 1 else frames.get(n) for n in range(len(senders)))
-                state = reached[lost] = self._step(boards[board], tuple(inbox), round_)
                 pattern = packing.pattern(round_, board, lost)
+                try:
+                    state = reached[lost] = self._step(boards[board], tuple(inbox), round_)
+                except ProtocolFailedError as error:
+                    raise MoveFailedError(str(error), pattern) from error
                 _, counts, smallest = choices.get(state, (state, 0, pattern))
                 counts += packing.count(lost.bit_count())
                 choices[state] = state, counts, min(smallest, pattern)

@@ -25,9 +25,10 @@ from decmesh.recording.estimate_agreement import NEVER, rounds_to_agree
 from decmesh.studies.consensus.exact import budget as limits
 from decmesh.studies.consensus.exact.board_states import BoardStates
 from decmesh.studies.consensus.exact.budget import Budget, BudgetExceededError
-from decmesh.studies.consensus.exact.moves import UNSEARCHED, Move, Moves
+from decmesh.studies.consensus.exact.moves import UNSEARCHED, Move, MoveFailedError, Moves
 from decmesh.studies.consensus.exact.packing import Packing
 from decmesh.studies.consensus.exact.results import Example, Outcome
+from decmesh.studies.consensus.exact.verification import Pattern, PatternFailedError
 from decmesh.tabular.columns import Integers
 from module_agent.firmware.controller import Candidate
 
@@ -69,7 +70,7 @@ class OrderSearch:
         self._size = 1 + self._packing.counts_mask.bit_length() // limits.COUNT_BITS_PER_UNIT
 
     def run(self, urgencies: Sequence[float], *, bursts: bool) -> tuple[OrderResult, StateGraph]:
-        """Search one order. Raises `BudgetExceededError`, and the errors of `BoardStates`."""
+        """Search one order. Raises `BudgetExceededError`, and the errors of a custom rule."""
         states = self._states
         boards = [states.start(board, urgency) for board, urgency in enumerate(urgencies)]
         largest = max(states.gossip[state].best for state in boards)
@@ -82,7 +83,11 @@ class OrderSearch:
             following: Layer = {}
             transitions = []
             for key, (counts, pattern) in layer.items():
-                moves = self._moves.of(key[2:], round_, self._packing.losses_left(pattern))
+                try:
+                    moves = self._moves.of(key[2:], round_, self._packing.losses_left(pattern))
+                except MoveFailedError as error:
+                    lost = self._packing.unpack_pattern(pattern + error.pattern)
+                    raise PatternFailedError(str(error), Pattern(urgencies, lost)) from error
                 head = self._agreement(key, largest), key[1] + sum([move.frames for move in moves])
                 self._expand((head, counts, pattern), moves, following)
                 if bursts:

@@ -102,7 +102,10 @@ class Scope(NamedTuple):
     frames: int
     """The most frames that can be lost in one election."""
     frames_vary: bool
-    """Whether some elections have fewer frames, because a silent board sends none."""
+    """Whether some elections have fewer frames, because a silent board sends none.
+
+    With a custom rule, a silent board's empty frame counts, since `Round.complete` shows its loss.
+    """
     patterns: int
     """The searched patterns, summed over the orders."""
     lost_max: int | None

@@ -60,7 +60,8 @@ def search(
     """Search one case, and return its probabilities at each mean loss.
 
     `advance` receives shares of the work, which add up to 1. Raises ValueError if the case is too
-    large or its rule cannot be searched, and `ProtocolFailedError` if the rule fails.
+    large or its rule cannot be searched, and `ProtocolFailedError` if the rule fails. After round
+    0, that is a `PatternFailedError` with the lost frames.
     """
     assert (case.air, case.variant.delay_ticks, case.variant.protocol.firmware) == (None, 0, None)
     check_size(case, bursts=burst_ticks is not None)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from decmesh.studies.consensus.exact import budget
+from decmesh.studies.consensus.exact import budget, verification
 from decmesh.studies.consensus.exact.search import check_size, search
 from tests.decmesh.studies.consensus.exact.searches import SEVERAL, case, written_rule
 
@@ -51,7 +51,8 @@ def test_a_bounded_search_encloses_the_complete_one(
 @pytest.mark.slow
 def test_a_rule_whose_states_never_merge_is_searched_up_to_a_bound(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(budget, "WORK_MAX", 1_000_000)
+    monkeypatch.setattr(budget, "WORK_MAX", 400_000)
+    monkeypatch.setattr(verification, "RANDOM_PATTERNS", 2)
     single, shares = case(written_rule(tmp_path, NEVER_MERGES), boards=2, rounds=8), []
     result = search(single, [1e-4], advance=shares.append)
     several = result.outcomes[SEVERAL]

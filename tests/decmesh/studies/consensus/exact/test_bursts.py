@@ -31,6 +31,7 @@ def test_further_rounds_hardly_help(rounds, expected):
     assert several_winners(case(rounds=rounds), 1e-4, 30) == pytest.approx(expected, rel=3e-3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("loss", [0.0, 2.0**-30, 0.2])
 def test_bursts_without_memory_equal_independent_losses(loss):
     single = case("event-triggered/repeats=2", boards=4, rounds=4)

@@ -2,7 +2,9 @@
 
 import pytest
 
+from decmesh.studies.consensus.exact import verification
 from decmesh.studies.consensus.exact.search import search
+from decmesh.studies.consensus.exact.verification import PatternFailedError
 from tests.decmesh.studies.consensus.exact.searches import (
     DISAGREE,
     NONE,
@@ -43,6 +45,7 @@ VOTES_TWICE = " and now.number <= self.vote_round", ""
 @pytest.fixture
 def mutant(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(verification, "RANDOM_PATTERNS", 2)  # Each loads the rule again.
 
     def build(correct, wrong, rounds=4):
         assert correct in MAJORITY
@@ -81,3 +84,10 @@ def test_a_mutant_that_cannot_break_ties_is_found_with_equal_urgencies(mutant):
     single = mutant("*now.heard])", "*now.heard], key=lambda candidate: candidate.urgency)")
     found = search(single, []).outcomes[NONE]
     assert (found.distinct.fewest_lost, found.tied.fewest_lost) == (2, 0)
+
+
+def test_a_rule_that_raises_is_reported_with_its_pattern(mutant):
+    single = mutant("max([self.best, *now.heard])", "max(now.heard) if now.number else self.best")
+    with pytest.raises(PatternFailedError, match="board 0, epoch 0, round 1") as failure:
+        search(single, [])
+    assert failure.value.pattern == ((0.1, 0.2, 0.3), ((1, 1, 0),))

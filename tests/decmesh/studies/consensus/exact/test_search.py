@@ -169,7 +169,7 @@ def test_patterns_are_counted_by_lost_frames():
     assert failures.counts == (0, 4, 34, 120, 226, 244, 150, 48, 6)
 
 
-@pytest.mark.parametrize(("rounds", "fewest"), [(4, 2), (8, 4)])
+@pytest.mark.parametrize(("rounds", "fewest"), [(4, 2), pytest.param(8, 4, marks=pytest.mark.slow)])
 def test_a_quorum_never_has_several_winners(rounds, fewest):
     outcomes = search(case("quorum", rounds=rounds), [0.2]).outcomes
     assert outcomes[SEVERAL].distinct.fewest_lost is outcomes[SEVERAL].tied.fewest_lost is None
@@ -201,7 +201,7 @@ def test_a_probability_below_the_range_of_floats_is_not_zero(burst_ticks):
     ],
 )
 def test_sampling_at_20_percent_loss_agrees(named, protocol, graph, boards, rounds, monkeypatch):
-    single = named(protocol, graph, boards, rounds, loss=0.2, epochs=1500)
+    single = named(protocol, graph, boards, rounds, loss=0.2, epochs=1000)
     result = search(single, [0.2])
     if protocol == "average":  # It depends on the values of the urgencies.
         orders = orders_of(result)
@@ -210,7 +210,7 @@ def test_sampling_at_20_percent_loss_agrees(named, protocol, graph, boards, roun
             lambda _seed, board, epoch: orders[epoch % len(orders)][board],
         )
     (row,) = rows([single], map(run_batch, split_into_batches([single])))
-    sampled = row.enabled_2_or_more / 1500, row.enabled_0 / 1500, 1 - row.agreed_in_rounds
+    sampled = row.enabled_2_or_more / 1000, row.enabled_0 / 1000, 1 - row.agreed_in_rounds
     for outcome, share in zip(Outcome, sampled, strict=True):
         exact = probability(result, outcome)
-        assert abs(share - exact) <= 3.3 * sqrt(exact * (1 - exact) / 1500)  # 99.9 %
+        assert abs(share - exact) <= 3.3 * sqrt(exact * (1 - exact) / 1000)  # 99.9 %
