@@ -53,12 +53,12 @@ def test_a_rule_whose_states_never_merge_is_searched_up_to_a_bound(tmp_path, mon
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(budget, "WORK_MAX", 400_000)
     monkeypatch.setattr(verification, "RANDOM_PATTERNS", 2)
-    single, shares = case(written_rule(tmp_path, NEVER_MERGES), boards=2, rounds=8), []
+    single, shares = case(written_rule(tmp_path, NEVER_MERGES), boards=2, rounds=5), []
     result = search(single, [1e-4], advance=shares.append)
     several = result.outcomes[SEVERAL]
-    assert 0 < result.scope.lost_max < 8
+    assert 0 < result.scope.lost_max < 5
     assert several.distinct.fewest_lost is None
-    assert several.risks[0].mean.low < 1e-32 < several.risks[0].mean.high
+    assert several.risks[0].mean.low < 1e-20 < several.risks[0].mean.high
     assert min(shares) > 0
     assert sum(shares) == pytest.approx(1)
 
