@@ -75,15 +75,16 @@ class Snapshot:
         self.names: set[str] = set()
         """The names of variables and attributes in the user's functions."""
         self._user_modules = user_modules
-        self._shared: dict[int, tuple[int, Any]] = {} if shared is None else shared._seen
-        self._seen: dict[int, tuple[int, Any]] = {}
-        """The number of each object. The object is kept, so that its `id` is not reused."""
-        self._values: list[Any] = []
-        self._paths: list[_Path] = []
+        self._shared: dict[int, tuple[int, Any]] = {} if shared is None else shared.objects
+        self.objects: dict[int, tuple[int, Any]] = {}
+        """The number of each object, by `id`. The object is kept, so that this is not reused."""
+        self.records: list[Any] = []
+        self.paths: list[_Path] = []
+        """The path of each record."""
 
     def add(self, name: str, root: object) -> None:
         """Record an object and everything inside it."""
-        values, paths, seen, shared = self._values, self._paths, self._seen, self._shared
+        records, paths, seen, shared = self.records, self.paths, self.objects, self._shared
         stack: list[tuple[_Path, Any]] = [((None, name), root), ((None, name), name)]
         while stack:
             path, value = stack.pop()
@@ -98,7 +99,7 @@ class Snapshot:
                 summary, parts = self._read(value, path)
                 record = summary, [label for label, _ in parts if label], len(parts)
                 stack += [((path, label), part) for label, part in reversed(parts)]
-            values.append(record)
+            records.append(record)
             paths.append(path)
 
     def add_cache_entries(self, function: Any) -> None:
@@ -114,16 +115,16 @@ class Snapshot:
 
     def digest(self) -> bytes:
         """Return a hash that is equal for equal snapshots."""
-        return blake2b(_encoded(self._values), digest_size=20).digest()
+        return blake2b(_encoded(self.records), digest_size=20).digest()
 
     def difference(self, other: "Snapshot") -> str | None:
         """Return the path of the first variable that differs, or None if none does."""
-        if _encoded(self._values) == _encoded(other._values):
+        if _encoded(self.records) == _encoded(other.records):
             return None
-        for path, ours, theirs in zip(self._paths, self._values, other._values, strict=False):
+        for path, ours, theirs in zip(self.paths, self.records, other.records, strict=False):
             if _encoded(ours) != _encoded(theirs):
                 return _text(path) + min(_labels(ours) ^ _labels(theirs), default="")
-        return _text(max(self._paths, other._paths, key=len)[-1])
+        return _text(max(self.paths, other.paths, key=len)[-1])
 
     def _read(self, value: Any, path: _Path) -> tuple[Any, Parts]:  # noqa: C901, PLR0911 - one case per type
         """Return the scalars that describe an object, and the objects inside it."""
@@ -162,7 +163,7 @@ class Snapshot:
     def _member_digest(self, member: object) -> bytes:
         snapshot = Snapshot(self._user_modules)
         # The set itself is among the known objects, so a member can refer back to it.
-        snapshot._shared = self._shared | self._seen
+        snapshot._shared = self._shared | self.objects
         snapshot.add("", member)
         return snapshot.digest()
 

@@ -10,7 +10,8 @@ from itertools import chain
 from random import Random
 from typing import NamedTuple
 
-from decmesh.studies.consensus.exact.board_states import BoardStates
+from decmesh.studies.consensus.case import ConsensusCase
+from decmesh.studies.consensus.exact.board_states import BoardStates, StepFailedError
 from decmesh.studies.consensus.exact.custom_board import (
     MAKE_DETERMINISTIC,
     RuleRejectedError,
@@ -34,11 +35,20 @@ class Pattern(NamedTuple):
 
 
 class PatternFailedError(ProtocolFailedError):
-    """A custom rule raised an exception or returned an invalid vote in a replayed pattern."""
+    """A custom rule raised an exception or returned an invalid vote in a known pattern."""
 
-    def __init__(self, line: str, pattern: Pattern | None = None) -> None:
-        super().__init__(line)
-        self.pattern = pattern
+    pattern: Pattern
+
+
+def failed_in(case: ConsensusCase, error: StepFailedError, pattern: Pattern) -> PatternFailedError:
+    """Add the pattern to the failure of a step. `pattern` has the losses of the earlier rounds."""
+    lost, label = sorted([*pattern.lost, *error.lost]), case.topology.label
+    urgencies = ", ".join(f"{urgency:g}" for urgency in pattern.urgencies)
+    frames = [f"round {n}: {label(sender)} → {label(board)} lost" for n, sender, board in lost]
+    losses = "; ".join(frames) or "no frame lost"
+    result = PatternFailedError(f"{error}; pattern: urgencies {urgencies}; {losses}")
+    result.pattern = Pattern(pattern.urgencies, lost)
+    return result
 
 
 def verify(states: BoardStates, examples: Iterable[Pattern], urgencies: Sequence[float]) -> None:
@@ -69,40 +79,47 @@ def _random_patterns(states: BoardStates, urgencies: Sequence[float]) -> Iterato
 
 def _replay(states: BoardStates, pattern: Pattern) -> None:
     """Run a pattern on new boards and on the cached states, and compare them in each round."""
-    wiring, boards = states.wiring, range(states.case.boards)
-    elections = [wiring.election(board) for board in boards]
-    current: list[int] = []
-    for round_ in range(states.case.rounds + 1):
-        sent, previous = [election.sent for election in elections], current
-        current = []
-        for board, election in enumerate(elections):
-            links, senders = wiring.links(round_)[board], wiring.senders[board]
-            arriving = [
-                n for n in links if round_ and (round_, senders[n], board) not in pattern.lost
-            ]
-            inbox = tuple(
-                states.messages[previous[sender]] if link in arriving else None
-                for link, sender in enumerate(senders)
-            )
-            urgency = pattern.urgencies[board]
+    case, wiring = states.case, states.wiring
+    elections = [wiring.election(board) for board in range(case.boards)]
+    searched: list[int] = []
+    for round_ in range(case.rounds + 1):
+        links = wiring.links(round_)
+        arriving = [
+            [n for n in links[board] if round_ and (round_, senders[n], board) not in pattern.lost]
+            for board, senders in enumerate(wiring.senders)
+        ]
+        try:
+            if round_ == 0:
+                searched = [states.start(*item) for item in enumerate(pattern.urgencies)]
+            else:
+                searched = _following(states, searched, arriving)
+        except StepFailedError as error:
+            earlier = [frame for frame in pattern.lost if frame[0] < round_]
+            raise failed_in(case, error, pattern._replace(lost=earlier)) from error
+        sent = [election.sent for election in elections]
+        for board, (election, state) in enumerate(zip(elections, searched, strict=True)):
+            received = [ReceivedGossip(n, sent[wiring.senders[board][n]]) for n in arriving[board]]
             try:
-                state = (
-                    states.step(previous[board], inbox) if round_ else states.start(board, urgency)
-                )
-            except ProtocolFailedError as error:
-                lost = [frame for frame in pattern.lost if frame[0] <= round_]
-                raise PatternFailedError(str(error), pattern._replace(lost=lost)) from error
-            received = [ReceivedGossip(link, sent[senders[link]]) for link in arriving]
-            try:
-                election.tick(round_, urgency, received, links)
+                election.tick(round_, pattern.urgencies[board], received, links[board])
             except FaultError as fault:
-                raise _rejection(states, board, round_) from fault
+                raise _rejection(case, board, round_) from fault
             if (election.gossip, election.enabled) != (states.gossip[state], states.enabled[state]):
-                raise _rejection(states, board, round_)
-            current.append(state)
+                raise _rejection(case, board, round_)
 
 
-def _rejection(states: BoardStates, board: int, round_: int) -> RuleRejectedError:
-    place = f"round {round_} on {states.case.topology.label(board)}"
+def _following(
+    states: BoardStates, network: Sequence[int], arriving: Sequence[Collection[int]]
+) -> list[int]:
+    """Return the next state of each board, given the links whose frames arrive."""
+    following = []
+    for state, senders, links in zip(network, states.wiring.senders, arriving, strict=True):
+        messages = [states.messages[network[sender]] for sender in senders]
+        inbox = tuple(message if link in links else None for link, message in enumerate(messages))
+        following.append(states.step(state, inbox))
+    return following
+
+
+def _rejection(case: ConsensusCase, board: int, round_: int) -> RuleRejectedError:
+    place = f"round {round_} on {case.topology.label(board)}"
     problem = f"its vote in {place} differs between the search and a replay on new boards"
-    return rejection(states.case, problem, MAKE_DETERMINISTIC)
+    return rejection(case, problem, MAKE_DETERMINISTIC)
