@@ -36,6 +36,7 @@ from protocol.robot.states import FaultCode
 
 _KEEP_IN_INSTANCE = "keep all state in attributes of self"
 _SEED_GENERATOR = "create a generator in __init__, e.g. self.rng = random.Random(config.seed)"
+_USE_ZEROS = "replace np.empty with np.zeros, "
 MAKE_DETERMINISTIC = f"{_KEEP_IN_INSTANCE}, and use no clock, file, id() or unseeded randomness"
 
 
@@ -138,7 +139,9 @@ class CustomBoard:
             self._digests.add(digest)
             repeated = self._replay_as(rule, history, election)
             if variable := state.difference(self._state(rule, repeated)):
-                raise self._difference(variable, history.round)
+                # The content of a new empty array is arbitrary, which is easily overlooked.
+                hint = _USE_ZEROS if {"empty", "empty_like"} & rule.initial.names else ""
+                raise self._difference(variable, history.round, hint)
         if equivalent is not None:
             self._replay_as(rule, equivalent, election)
         complete = election._complete  # noqa: SLF001 - the rule reads it as `Round.complete`
@@ -195,10 +198,10 @@ class CustomBoard:
             fix = "keep state in numbers, containers, arrays or objects of your own classes"
             raise rejection(self._case, problem, fix)
 
-    def _difference(self, subject: str, round_: int) -> RuleRejectedError:
+    def _difference(self, subject: str, round_: int, hint: str = "") -> RuleRejectedError:
         place = f"round {round_} on {self._case.topology.label(self._board)}"
         problem = f"{subject} differs between two runs of {place} with the same state and input"
-        return rejection(self._case, problem, MAKE_DETERMINISTIC)
+        return rejection(self._case, problem, hint + MAKE_DETERMINISTIC)
 
     def _program_rejection(self) -> RuleRejectedError:
         problem = f"{REFERENCE} keeps its state in another process"

@@ -161,6 +161,10 @@ REJECTED = {
     "random constant": (rule("X = os.urandom(8)", step="X"), "rule.X has another value"),
     "stored clock": (rule(init="self.began = time.perf_counter_ns()"), "self.began differs"),
     "clock": (rule(enabled="random.Random(time.time_ns()).random() < 0.5"), "its vote"),
+    "uninitialised array": (
+        rule(init="self.x = np.empty(2); self.x[0] = id(self)"),
+        "; replace np.empty with np.zeros",
+    ),
     "id": (rule(init="self.key = id(self)"), "self.key differs"),
     "generator": (rule(init="self.n = (n for n in range(9))"), "self.n (generator)"),
     "open file": (rule(init="self.file = sys.modules['io'].FileIO(0, closefd=False)"), "self.file"),
@@ -173,7 +177,7 @@ REJECTED = {
         "from module_agent.custom.program import Program\nclass Rule(Program): pass\n",
         "program:Program keeps its state in another process",
     ),
-    "adapter": ("program:Program/command=true", "program:Program keeps its state in another"),
+    "adapter": ("program:Program/command=cat", "program:Program keeps its state in another"),
 }
 
 
