@@ -8,12 +8,12 @@
 """
 
 from collections import defaultdict, deque
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable
 from copy import copy
 
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.custom_board import CustomBoard, History
-from decmesh.studies.consensus.rule_network import ProtocolFailedError, Wiring
+from decmesh.studies.consensus.rule_network import Wiring
 from module_agent.firmware.controller import FaultError
 from module_agent.firmware.election.epochs import Election, Gossip, ReceivedGossip
 
@@ -21,19 +21,10 @@ Inbox = tuple[int | None, ...]
 """For each link of a board, the number of the message that arrives; None if none does."""
 
 
-class StepFailedError(ProtocolFailedError):
-    """A custom rule failed in a step. Only the caller knows the losses of the earlier rounds."""
-
-    def __init__(self, line: str, lost: Sequence[tuple[int, int, int]] = ()) -> None:
-        super().__init__(line)
-        self.lost = lost
-        """The round, sender and receiver of each frame that the board missed in this step."""
-
-
 class BoardStates:
     """The states that the boards of one case have reached so far. The lists are indexed by state.
 
-    `start` and `step` raise `StepFailedError` if a custom rule fails. They and the constructor
+    `start` and `step` raise `ProtocolFailedError` if a custom rule fails. They and the constructor
     raise `RuleRejectedError` if the search would be invalid for the rule.
     """
 
@@ -94,7 +85,7 @@ class BoardStates:
             else:
                 election, rule_state = self._run_built_in(history, previous)
         except FaultError as fault:
-            raise self._failure(fault, history) from fault
+            raise self.wiring.failure(fault, history.board, 0, history.round) from fault
         key = history.board, history.urgency, election.gossip, election.enabled, rule_state
         state = self._states.setdefault(key, len(self))
         if state == len(self):
@@ -120,13 +111,6 @@ class BoardStates:
         election.tick(history.round, history.urgency, history.received, links)
         # The attributes of a built-in rule are immutable, and it ignores `Round.complete`.
         return election, tuple(vars(election.rule).values())
-
-    def _failure(self, fault: FaultError, history: History) -> StepFailedError:
-        board, round_ = history.board, history.round
-        senders, arrived = self.wiring.senders[board], {link for link, _ in history.received}
-        links = self.wiring.links(round_)[board] if round_ else []
-        lost = [(round_, senders[link], board) for link in links if link not in arrived]
-        return StepFailedError(str(self.wiring.failure(fault, board, 0, round_)), lost)
 
     def _add(self, history: History, election: Election) -> None:
         if not self._custom:

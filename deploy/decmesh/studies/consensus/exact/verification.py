@@ -5,13 +5,13 @@ of the rule's modules, and no state is compared, merged or cached. It therefore 
 places that `custom_board` does not know.
 """
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import chain
 from random import Random
 from typing import NamedTuple
 
 from decmesh.studies.consensus.case import ConsensusCase
-from decmesh.studies.consensus.exact.board_states import BoardStates, StepFailedError
+from decmesh.studies.consensus.exact.board_states import BoardStates
 from decmesh.studies.consensus.exact.custom_board import (
     MAKE_DETERMINISTIC,
     RuleRejectedError,
@@ -37,18 +37,17 @@ class Pattern(NamedTuple):
 class PatternFailedError(ProtocolFailedError):
     """A custom rule raised an exception or returned an invalid vote in a known pattern."""
 
-    pattern: Pattern
-
-
-def failed_in(case: ConsensusCase, error: StepFailedError, pattern: Pattern) -> PatternFailedError:
-    """Add the pattern to the failure of a step. `pattern` has the losses of the earlier rounds."""
-    lost, label = sorted([*pattern.lost, *error.lost]), case.topology.label
-    urgencies = ", ".join(f"{urgency:g}" for urgency in pattern.urgencies)
-    frames = [f"round {n}: {label(sender)} → {label(board)} lost" for n, sender, board in lost]
-    losses = "; ".join(frames) or "no frame lost"
-    result = PatternFailedError(f"{error}; pattern: urgencies {urgencies}; {losses}")
-    result.pattern = Pattern(pattern.urgencies, lost)
-    return result
+    def __init__(
+        self, line: str, pattern: Pattern, label: Callable[[int], str] = "board {}".format
+    ) -> None:
+        """Append the pattern to the line, with the board names that `label` returns."""
+        urgencies = ", ".join(f"{urgency:g}" for urgency in pattern.urgencies)
+        lost = "; ".join(
+            f"round {round_}: {label(sender)} → {label(receiver)} lost"
+            for round_, sender, receiver in sorted(pattern.lost)
+        )
+        super().__init__(f"{line}; pattern: urgencies {urgencies}; {lost or 'no frame lost'}")
+        self.pattern = pattern
 
 
 def verify(states: BoardStates, examples: Iterable[Pattern], urgencies: Sequence[float]) -> None:
@@ -93,9 +92,9 @@ def _replay(states: BoardStates, pattern: Pattern) -> None:
                 searched = [states.start(*item) for item in enumerate(pattern.urgencies)]
             else:
                 searched = _following(states, searched, arriving)
-        except StepFailedError as error:
-            earlier = [frame for frame in pattern.lost if frame[0] < round_]
-            raise failed_in(case, error, pattern._replace(lost=earlier)) from error
+        except ProtocolFailedError as error:
+            so_far = pattern._replace(lost=[frame for frame in pattern.lost if frame[0] <= round_])
+            raise PatternFailedError(str(error), so_far, case.topology.label) from error
         sent = [election.sent for election in elections]
         for board, (election, state) in enumerate(zip(elections, searched, strict=True)):
             received = [ReceivedGossip(n, sent[wiring.senders[board][n]]) for n in arriving[board]]
