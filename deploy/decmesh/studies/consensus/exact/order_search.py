@@ -86,8 +86,7 @@ class OrderSearch:
                 try:
                     moves = self._moves.of(key[2:], round_, self._packing.losses_left(pattern))
                 except MoveFailedError as error:
-                    lost = self._packing.unpack_pattern(pattern + error.pattern)
-                    raise PatternFailedError(str(error), Pattern(urgencies, lost)) from error
+                    raise self._failure(error, urgencies, pattern) from error
                 head = self._agreement(key, largest), key[1] + sum([move.frames for move in moves])
                 self._expand((head, counts, pattern), moves, following)
                 if bursts:
@@ -99,6 +98,13 @@ class OrderSearch:
         failing = self._failing(layer, largest)
         result = self._result(layer, failing, tuple(urgencies), visited)
         return result, StateGraph(tables, len(layer), failing)
+
+    def _failure(
+        self, error: MoveFailedError, urgencies: Sequence[float], earlier: int
+    ) -> PatternFailedError:
+        """Return the error of a rule, with the losses of the earlier rounds added."""
+        pattern = Pattern(urgencies, self._packing.unpack_pattern(earlier + error.pattern))
+        return PatternFailedError(str(error), pattern, self._states.case.topology.label)
 
     def _expand(
         self, start: tuple[tuple[int, ...], int, int], moves: Sequence[Move], following: Layer
