@@ -16,6 +16,7 @@ from decmesh.progress import progress
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.studies.consensus import network, run
 from decmesh.studies.consensus.arc_file import GraphFileOptions
+from decmesh.studies.consensus.count_lists import parse_counts
 from decmesh.studies.consensus.graph_choice import FAMILIES, split_graphs
 from decmesh.studies.consensus.journal import EPOCH_BATCHES
 from decmesh.studies.consensus.request import ConsensusRequest, case_notes, cases_of
@@ -28,11 +29,11 @@ Name = str | PathLike[str]
 
 def measure_consensus(
     *,
-    boards: int | Iterable[int] = (3, 5, 10, 20, 50),
+    boards: int | str | Iterable[int] = (3, 5, 10, 20, 50),
     graph: Name | Iterable[Name] = FAMILIES,
     loss: float | str | Iterable[float | str] = (0.0, 0.1, 0.3),
     epochs: int | None = None,
-    rounds: int | None = None,
+    rounds: int | str | Iterable[int] | None = None,
     seed: int = 1,
     protocol: Name | type | Iterable[Name | type] | None = None,
     bus: str | Iterable[str] | None = None,
@@ -64,11 +65,11 @@ def measure_consensus(
         one_of("third_column", third_column, None, "rounds", "weight")
         one_of("channel", channel, "wires", "superposition")
         request = ConsensusRequest(
-            boards=[whole_number("boards", size, least=2) for size in _items("boards", boards)],
+            boards=_counts("boards", boards, least=2),
             graphs=_graphs(graph),
             losses=[_number("loss", value) for value in _items("loss", loss)],
             epochs=None if epochs is None else whole_number("epochs", epochs),
-            rounds=None if rounds is None else whole_number("rounds", rounds),
+            rounds=None if rounds is None else _counts("rounds", rounds, least=1),
             seed=whole_number("seed", seed, least=0),
             protocol=None if protocol is None else _joined("protocol", protocol),
             bus=None if bus is None else _joined("bus", bus),
@@ -119,6 +120,15 @@ def _items(name: str, values: Any) -> list[Any]:
     if not (items := listed(values)):
         reject(f"{name} is empty; give at least one value")
     return [item for index, item in enumerate(items) if item not in items[:index]]
+
+
+def _counts(name: str, values: Any, least: int) -> list[int]:
+    if not isinstance(values, str):
+        return [whole_number(name, value, least) for value in _items(name, values)]
+    try:
+        return parse_counts(values, f"--{name}")
+    except ValueError as error:
+        reject(str(error))
 
 
 def _number(name: str, value: Any) -> float:

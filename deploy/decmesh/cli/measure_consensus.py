@@ -33,7 +33,11 @@ if TYPE_CHECKING:
 NAME = "measure-consensus"
 FAMILIES = "line,ring,tree,random"
 BoardsOption = Annotated[
-    str, typer.Option(metavar="N,N,…", help="Numbers of boards; ignored for a graph file.")
+    str,
+    typer.Option(
+        metavar="N,N,…",
+        help="Numbers of boards, or ranges such as 3:12:3 and 4:64:x2; ignored for a graph file.",
+    ),
 ]
 GraphOption = Annotated[
     str,
@@ -58,11 +62,10 @@ LossOption = Annotated[
     str, typer.Option(metavar="P,P,…", help="Frame loss probabilities, 0 to 0.9 or 90%.")
 ]
 RoundsOption = Annotated[
-    int | None,
+    str | None,
     typer.Option(
-        min=1,
-        max=100_000,
-        help="Rounds per election, R. Default: the least that works without loss.",
+        metavar="R,R,…",
+        help="Rounds per election, or ranges. Default: the least that works without loss.",
     ),
 ]
 ProcessesOption = Annotated[
@@ -172,10 +175,12 @@ def consensus(
 
     graph_files: list[GraphInterpretation] = []
     request = ConsensusRequest(
-        parse_numbers(boards, int, "--boards", "3,5,10"),
+        _counts(boards, "--boards"),
         split_graphs(graph),
         parse_numbers(loss, fraction, "--loss", "0,0.1 or 0,10%"),
-        *(epochs, rounds, seed, protocol, bus, delay, frame, tick),
+        epochs,
+        None if rounds is None else _counts(rounds, "--rounds"),
+        *(seed, protocol, bus, delay, frame, tick),
         *(channel == "superposition", range_, weakest, noise),
         GraphFileOptions(edges, third_column, log, graph_files.append),
     )
@@ -188,6 +193,15 @@ def consensus(
     _measure(
         cases, graph_files, out_folder, scheduler, workers, processes=processes, as_json=as_json
     )
+
+
+def _counts(text: str, option: str) -> list[int]:
+    from decmesh.studies.consensus.count_lists import parse_counts
+
+    try:
+        return parse_counts(text, option)
+    except ValueError as error:
+        raise typer.BadParameter(str(error)) from error
 
 
 def _measure(

@@ -24,7 +24,7 @@ class ConsensusRequest(NamedTuple):
     graphs: Sequence[str]
     losses: Sequence[float]
     epochs: int | None
-    rounds: int | None
+    rounds: Sequence[int] | None
     seed: int
     protocol: str | None
     bus: str | None
@@ -41,10 +41,11 @@ class ConsensusRequest(NamedTuple):
 def cases_of(
     request: ConsensusRequest, *, processes: bool = False, on_cluster: bool = False
 ) -> list[ConsensusCase]:
-    """Return every combination of the options. Raises ValueError."""
-    rounds, is_comparison = request.rounds, request.protocol is not None
-    if rounds is not None and rounds > ROUNDS_MAX:
-        raise ValueError(f"--rounds {rounds} is out of range; use 1 to {ROUNDS_MAX}")
+    """Return every combination of the options, by network, R and loss. Raises ValueError."""
+    is_comparison = request.protocol is not None
+    for rounds in request.rounds or ():
+        if not 1 <= rounds <= ROUNDS_MAX:
+            raise ValueError(f"--rounds {rounds} is out of range; use 1 to {ROUNDS_MAX}")
     chosen = _variants(request.protocol, request.bus, request.delay, request.frame, request.tick)
     if processes:
         _check_ideal(chosen, "--processes")
@@ -59,14 +60,18 @@ def cases_of(
     else:
         networks = partial(grid, graphs=request.graphs, files=request.files)
     epochs = request.epochs or (PROTOCOL_EPOCHS if is_comparison else EPOCHS)
-    cases = networks(
-        boards=request.boards,
-        losses=request.losses,
-        rounds=rounds,
-        epochs=epochs,
-        seed=request.seed,
-    )
-    return comparison.with_variants(cases, chosen, rounds, beyond_r=not is_comparison)
+    by_network: dict[object, list[ConsensusCase]] = {}
+    for given in request.rounds or [None]:
+        cases = networks(
+            boards=request.boards,
+            losses=request.losses,
+            rounds=given,
+            epochs=epochs,
+            seed=request.seed,
+        )
+        for case in comparison.with_variants(cases, chosen, given, beyond_r=not is_comparison):
+            by_network.setdefault((case.topology, case.air), []).append(case)
+    return [case for cases in by_network.values() for case in cases]
 
 
 def case_notes(cases: Sequence[ConsensusCase]) -> Iterator[str]:

@@ -67,6 +67,14 @@ def parse_vary(text: str) -> list[VariedKey]:
     return [_parse_key(part) for part in _split(text.strip(), _BEFORE_KEY)]
 
 
+def range_steps(text: str, default_step: str) -> tuple[str, ...]:
+    """Return the values of a range, or none if the text is not one. Raises `DesignError`."""
+    if (match := _RANGE.fullmatch(text)) is None:
+        return ()
+    first, last, geometric, step = match.groups()
+    return _parse_range(text, first, last, geometric, step or default_step).steps
+
+
 def step_warnings(given: Sequence[KeyGroup]) -> Iterator[str]:
     """Describe each range whose step is so large that it has only one value."""
     for key, values in chain(*given):

@@ -10,9 +10,9 @@ from tests.commands import decmesh
 @pytest.mark.parametrize(
     ("command", "message"),
     [
-        ("measure consensus --rounds auto", "'auto' is not a whole number"),
-        ("measure consensus --rounds 0", "'0' is too small; use at least 1"),
-        ("measure consensus --rounds 200000", "'200000' is too large; use at most 100000"),
+        ("measure consensus --epochs auto", "'auto' is not a whole number"),
+        ("measure consensus --epochs 0", "'0' is too small; use at least 1"),
+        ("keys --days 200000", "'200000' is too large; use at most 36500"),
         ("run paper --pace fast", "'fast' is not a number"),
     ],
 )
