@@ -1,0 +1,97 @@
+"""A grid of panels with one legend above it and notes below it.
+
+The layout is computed in inches from the texts, so the panels have their final size at once.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from matplotlib import rcParams
+from matplotlib.artist import Artist
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+
+from decmesh.plots.drawing import MARKERS, nested_marker_size, series_style
+from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
+from decmesh.plots.legends import add_legend
+from decmesh.plots.text_size import legend_columns, legend_rows, width_in, wrapped
+
+LEFT_IN, RIGHT_IN, COLUMN_GAP_IN, ROW_GAP_IN = 0.72, 0.12, 0.2, 0.16
+COLUMN_IN_MIN, ROW_IN, ROWS_IN_MIN = 1.2, 1.2, 2.2
+SIZE_IN_MAX = 60.0
+LINE_IN = 0.145
+"""The height of a line of the legend, a title or the notes."""
+AXIS_IN, PAD_IN = 0.42, 0.06
+
+
+def panel_grid(
+    titles: Sequence[str],
+    labels: Sequence[str],
+    legend: Mapping[str, Artist],
+    notes: Sequence[str],
+) -> tuple[Figure, list[list[Axes]]]:
+    """Return a figure and its columns of panels, with a title per column and a label per row.
+
+    A column shares its x axis and a row its y axis. The plot style must be active.
+    """
+    margins_in = LEFT_IN + RIGHT_IN + COLUMN_GAP_IN * (len(titles) - 1)
+    title_size = rcParams["axes.titlesize"]
+    words_in = [width_in(word, title_size, bold=True) for text in titles for word in text.split()]
+    needed_in = margins_in + max(COLUMN_IN_MIN, *words_in) * len(titles)
+    figure_in = max(WIDTH_IN, min(needed_in, SIZE_IN_MAX), margins_in + 0.1 * len(titles))
+    column_in = (figure_in - margins_in) / len(titles)
+    text_in = figure_in - LEFT_IN - RIGHT_IN
+
+    headings = [wrapped(title, 1.15 * title_size, column_in) for title in titles]  # Bold is wider.
+    note = "\n".join(wrapped(text, rcParams["font.size"], text_in) for text in notes)
+    columns = legend_columns(list(legend), rcParams["legend.fontsize"], text_in)
+    lines_above = legend_rows(list(legend), columns) + max(h.count("\n") + 1 for h in headings)
+    above_in = LINE_IN * lines_above + 3 * PAD_IN
+    below_in = AXIS_IN + LINE_IN * len(note.splitlines())
+    row_in = max(ROW_IN, ROWS_IN_MIN / len(labels))
+    height_in = above_in + (row_in + ROW_GAP_IN) * len(labels) - ROW_GAP_IN + below_in
+
+    figure = Figure(figsize=(figure_in, height_in), dpi=DOTS_PER_INCH)
+    left = LEFT_IN / figure_in
+    figure.subplots_adjust(
+        left=left,
+        right=1.0 - RIGHT_IN / figure_in,
+        bottom=below_in / height_in,
+        top=1.0 - above_in / height_in,
+        wspace=COLUMN_GAP_IN / column_in,
+        hspace=ROW_GAP_IN / row_in,
+    )
+    panels = figure.subplots(len(labels), len(titles), sharex="col", sharey="row", squeeze=False)
+    for axes, heading in zip(panels[0], headings, strict=True):
+        axes.set_title(heading, loc="left", weight="bold")
+    for axes, label in zip(panels[:, 0], labels, strict=True):
+        axes.set_ylabel(label)
+    figure.align_ylabels(panels[:, 0])
+    add_legend(
+        figure,
+        legend.values(),
+        legend,
+        loc="upper left",
+        bbox_to_anchor=(left, 1.0 - PAD_IN / height_in),
+        ncols=columns,
+        borderpad=0.0,
+        borderaxespad=0.0,
+        columnspacing=1.2,
+        handletextpad=0.5,
+    )
+    figure.text(left, PAD_IN / height_in, note, va="bottom")
+    return figure, panels.T.tolist()
+
+
+def nested_style(order: int, count: int) -> dict[str, Any]:
+    """Return the style of one of `count` lines, whose points stay visible where they coincide.
+
+    When the colours repeat, they get other markers.
+    """
+    return series_style(order) | {
+        "marker": MARKERS[(order + order // len(MARKERS)) % len(MARKERS)],
+        "markersize": nested_marker_size(order, count),
+        "markerfacecolor": "none",
+        "markeredgewidth": 0.7,
+        "linewidth": 0.9,
+    }

@@ -1,0 +1,241 @@
+"""Draw sampled consensus results, with a row of panels for each quantity.
+
+Every point lies at its measured value. As in `decmesh.plots.figures`, the same results give a
+byte-identical file.
+"""
+
+from collections.abc import Callable, Sequence
+from math import nan
+from typing import Any, NamedTuple
+
+from matplotlib.artist import Artist
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
+from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullLocator, PercentFormatter
+
+from decmesh.plots.drawing import INK, PALE
+from decmesh.plots.measured_axis import measured_axis
+from decmesh.plots.panel_grid import nested_style, panel_grid
+from decmesh.studies.consensus.graphs import GRAPHS
+from decmesh.studies.consensus.run import ConsensusRow, Quantiles, observed_beyond_r
+from decmesh.studies.labels import loss_label
+
+LOG_RATIO, DECADES_RATIO = 5.0, 300.0
+"""The ratios of largest to smallest value above which an axis is logarithmic, and above which
+it has ticks only at powers of ten."""
+DIAMETER: dict[str, Any] = {
+    "color": PALE,
+    "linewidth": 3.0,
+    "marker": "_",
+    "markersize": 9.0,
+    "markeredgewidth": 3.0,
+    "zorder": 0,
+}
+UNBOUNDED: dict[str, Any] = {"marker": 10, "linestyle": "none", "clip_on": False}
+"""A caret, on the upper edge of a panel, for a percentile that was never reached."""
+
+
+class Setting(NamedTuple):
+    """A setting that can be the horizontal axis."""
+
+    label: str
+    value: Callable[[ConsensusRow], float]
+    tick: Callable[[float], str]
+    text: str
+    """The template for its tick label in a title or legend."""
+
+    def describe(self, row: ConsensusRow) -> str:
+        """Return the value in a row, as in `5 boards`."""
+        return self.text.format(self.tick(self.value(row)))
+
+
+BOARDS = Setting("Boards", lambda row: row.boards, "{:,.0f}".format, "{} boards")
+LOSS = Setting("Packet loss", lambda row: row.loss, loss_label, "{} loss")
+ROUNDS = Setting("Rounds per election, R", lambda row: row.rounds, "{:,.0f}".format, "R = {}")
+
+
+class Layout(NamedTuple):
+    """The assignment of results to the horizontal axis, columns of panels and lines."""
+
+    x: Setting
+    column: Sequence[Callable[[ConsensusRow], str]]
+    """The parts of a column's title."""
+    line: Sequence[Callable[[ConsensusRow], str]]
+    """The parts of a line's label."""
+
+
+class Quantity(NamedTuple):
+    """One row of panels."""
+
+    label: str
+    value: Callable[[ConsensusRow], Quantiles | float | None]
+    is_fraction: bool = False
+    counts_never: bool = False
+    """Whether a missing percentile is unbounded, rather than not measured."""
+    shows_diameter: bool = False
+
+
+def failure(label: str, count: Callable[[ConsensusRow], int | None]) -> Quantity:
+    """Return the quantity that is a count's fraction of all elections."""
+    return Quantity(
+        label, lambda row: None if (n := count(row)) is None else n / row.epochs, is_fraction=True
+    )
+
+
+LATENCY = Quantity("Consensus latency\n(simulated ms)", lambda row: row.latency_ms)
+SEVERAL = failure("Several winners\nafter R rounds", lambda row: row.enabled_2_or_more)
+NONE = failure("No winner", lambda row: row.enabled_0)
+NEVER_AGREED = failure("Never agreed", lambda row: row.epochs - row.agreed_epochs)
+
+
+def occurring(failures: Sequence[Quantity], rows: Sequence[ConsensusRow]) -> list[Quantity]:
+    """Return the failures that occur in any row."""
+    return [quantity for quantity in failures if any(map(quantity.value, rows))]
+
+
+def varied_settings(rows: Sequence[ConsensusRow]) -> tuple[Setting, list[Setting]]:
+    """Return the setting with the most values, and the others that distinguish rows.
+
+    R is a setting only if some rows differ in nothing else. Otherwise it follows from the rest.
+    """
+    cases = {(r.graph, r.boards, r.loss, r.protocol, r.bus, r.delay_ms) for r in rows}
+    settings = [BOARDS, LOSS, ROUNDS] if len(cases) < len(rows) else [BOARDS, LOSS]
+    x = max(settings, key=lambda setting: len(set(map(setting.value, rows))))
+    return x, [setting for setting in settings if setting is not x]
+
+
+def network_title(row: ConsensusRow) -> str:
+    """Capitalise a built-in name. The names of files may differ only in case."""
+    built_in = row.graph in GRAPHS or row.weakest is not None
+    return row.graph.capitalize() if built_in else row.graph
+
+
+def quantity_figure(
+    rows: Sequence[ConsensusRow], layout: Layout, quantities: Sequence[Quantity], coverage: str
+) -> Figure:
+    """Draw the rows in the active plot style. Columns and lines keep the order of the rows.
+
+    `coverage` is the note on how the panels treat elections that never agreed.
+    """
+    series: dict[str, dict[str, list[ConsensusRow]]] = {}
+    for row in rows:
+        column = series.setdefault(_text(layout.column, row), {})
+        column.setdefault(_text(layout.line, row), []).append(row)
+    lines = list(dict.fromkeys(_text(layout.line, row) for row in rows))
+    styles = {line: nested_style(order, len(lines)) for order, line in enumerate(lines)}
+    figure, columns = panel_grid(
+        list(series),
+        [quantity.label for quantity in quantities],
+        _legend(styles, quantities, rows),
+        _notes(rows, coverage),
+    )
+    for panels, column in zip(columns, series.values(), strict=True):
+        for line, points in column.items():
+            points.sort(key=layout.x.value)
+            xs = [layout.x.value(row) for row in points]
+            for axes, quantity in zip(panels, quantities, strict=True):
+                _draw_line(axes, xs, [quantity.value(row) for row in points], styles[line])
+                if quantity.shows_diameter:
+                    axes.plot(xs, [row.diameter for row in points], **DIAMETER)
+                if unbounded := [layout.x.value(r) for r in points if _is_unbounded(quantity, r)]:
+                    top = {"transform": axes.get_xaxis_transform(), **styles[line], **UNBOUNDED}
+                    axes.plot(unbounded, [1.0] * len(unbounded), **top)
+        measured = [layout.x.value(row) for points in column.values() for row in points]
+        measured_axis(panels[-1], measured, layout.x.tick)
+        panels[-1].set_xlabel(layout.x.label)
+    for panel_row, quantity in zip(zip(*columns, strict=True), quantities, strict=True):
+        _scale_y(panel_row, quantity)
+    return figure
+
+
+def _text(parts: Sequence[Callable[[ConsensusRow], str]], row: ConsensusRow) -> str:
+    return ", ".join(part(row) for part in parts)
+
+
+def _is_unbounded(quantity: Quantity, row: ConsensusRow) -> bool:
+    value = quantity.value(row)
+    return quantity.counts_never and isinstance(value, Quantiles) and value.p99 is None
+
+
+def _legend(
+    styles: dict[str, dict[str, Any]], quantities: Sequence[Quantity], rows: Sequence[ConsensusRow]
+) -> dict[str, Artist]:
+    keys = dict(styles)
+    if any(quantity.shows_diameter for quantity in quantities):
+        keys["diameter"] = DIAMETER
+    keys["median to p99"] = {"color": INK, "marker": "|", "markersize": 7.0, "linestyle": "none"}
+    if any(_is_unbounded(quantity, row) for quantity in quantities for row in rows):
+        keys["p99 never reached"] = {"color": INK, "markerfacecolor": "none", **UNBOUNDED}
+    return {label: Line2D([], [], **key) for label, key in keys.items()}
+
+
+def _notes(rows: Sequence[ConsensusRow], coverage: str) -> list[str]:
+    """Return notes on the sample, differences from a run, and elections that never agreed."""
+    fewest, most = min(row.epochs for row in rows), max(row.epochs for row in rows)
+    sample = f"Elections per point: {fewest:,}" + (f" to {most:,}." if most > fewest else ".")
+    if all(row.rounds == row.diameter for row in rows):
+        sample += " R is the diameter."
+    elif len({row.rounds for row in rows}) == 1:
+        sample += f" {ROUNDS.describe(rows[0])}."
+    notes = [sample]
+    if observed_beyond_r(rows):
+        notes.append("Agreement is observed beyond R rounds. In a run, an election ends after R.")
+    worst = min(rows, key=lambda row: row.agreed_epochs / row.epochs)
+    if worst.agreed_epochs < worst.epochs:
+        count = f"{worst.agreed_epochs:,} of {worst.epochs:,}"
+        notes.append(f"At the worst point, {count} elections agreed. {coverage}")
+    return notes
+
+
+def _draw_line(
+    axes: Axes,
+    xs: Sequence[float],
+    values: Sequence[Quantiles | float | None],
+    line_style: dict[str, Any],
+) -> None:
+    """Draw a line through values or medians, with a capped bar up to each 99th percentile."""
+    medians = [value.p50 if isinstance(value, Quantiles) else value for value in values]
+    axes.plot(xs, [nan if median is None else median for median in medians], **line_style)
+    bars = [
+        (x, value.p50, value.p99)
+        for x, value in zip(xs, values, strict=True)
+        if isinstance(value, Quantiles) and value.p99 not in (None, value.p50)
+    ]
+    if bars:
+        # One path with gaps. Bars of later lines, which are usually longer, lie behind.
+        axes.plot(
+            [place for x, _, _ in bars for place in (x, x, nan)],
+            [end for _, median, p99 in bars for end in (median, p99, nan)],
+            color=line_style["color"],
+            linewidth=0.6,
+            marker="_",
+            markevery=slice(1, None, 3),
+            markersize=line_style["markersize"],
+            markeredgewidth=0.8,
+            zorder=1.0 + 0.5 / len(axes.lines),
+        )
+
+
+def _scale_y(panels: Sequence[Axes], quantity: Quantity) -> None:
+    """Scale the shared axis of a row of panels, with plain numbers."""
+    axes = panels[0]
+    low = min(panel.dataLim.y0 for panel in panels)
+    high = max(0.0, *(panel.dataLim.y1 for panel in panels))
+    if quantity.is_fraction:
+        high = high or 0.1
+        axes.set_ylim(-0.07 * high, 1.07 * high)
+        axes.yaxis.set_major_locator(MaxNLocator(5, steps=(1, 2, 5, 10)))
+        axes.yaxis.set_major_formatter(PercentFormatter(1.0))
+        return
+    if 0.0 < LOG_RATIO * low < high:
+        axes.set_yscale("log")
+        margin = (high / low) ** 0.07
+        axes.set_ylim(low / margin, high * margin)
+        subs = (1.0, 2.0, 5.0) if high < DECADES_RATIO * low else (1.0,)
+        axes.yaxis.set_major_locator(LogLocator(subs=subs, numticks=12))
+        axes.yaxis.set_minor_locator(NullLocator())
+    else:
+        axes.set_ylim(0.0, 1.1 * high or 1.0)
+        axes.yaxis.set_major_locator(MaxNLocator(5, steps=(1, 2, 5, 10), integer=high >= 1.0))
+    axes.yaxis.set_major_formatter(FuncFormatter(lambda value, _place: f"{value:g}"))
