@@ -1,0 +1,170 @@
+"""The figure of an exact search: failure probability against loss, with a line for each R.
+
+Each network and protocol has a column of panels, and each outcome a row. Both axes are
+logarithmic. Heights are drawn as exponents, which leaves room for a separate level for zero even
+below the smallest float. A limited search is drawn at its upper bound, with a bar to the lower one.
+"""
+
+from collections.abc import Callable, Iterable, Sequence
+from math import ceil, floor, log10
+from pathlib import Path
+from typing import Any, TypeVar
+
+from matplotlib import rcParams, style
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
+
+from decmesh.plots.drawing import INK, PALE
+from decmesh.plots.figures import STYLE
+from decmesh.plots.measured_axis import measured_axis
+from decmesh.plots.panel_grid import nested_style, panel_grid
+from decmesh.plots.text_size import wrapped
+from decmesh.studies.consensus.exact.rows import NEVER, ExactRow
+from decmesh.studies.consensus.graphs import GRAPHS
+from decmesh.studies.figure_files import save_figure
+
+Key = TypeVar("Key")
+
+DECADE_TICKS_MAX = 5
+ZERO_GAP = 0.2
+"""The distance of the level for zero below the smallest decade, as a fraction of all decades."""
+PLAIN_FROM = 0.01
+"""Smaller probabilities are written with a power of ten."""
+SUPERSCRIPTS = str.maketrans("-0123456789", "⁻⁰¹²³⁴⁵⁶⁷⁸⁹")
+BOUND: dict[str, Any] = {"marker": "_", "linestyle": ":", "linewidth": 0.8}
+
+
+def exact_figure(rows: Sequence[ExactRow], stem: Path) -> list[Path]:
+    """Draw all results and return the files written. Raises OSError."""
+    with style.context(["default", STYLE]):
+        return save_figure(exact_drawing(rows), stem)
+
+
+def exact_drawing(rows: Sequence[ExactRow]) -> Figure:
+    """Draw all panels. The caller must have activated the plot style."""
+    networks, outcomes = _grouped(rows, _title), _grouped(rows, lambda row: row.outcome)
+    possible = [name for name, found in outcomes.items() if not all(row.never for row in found)]
+    drawn = possible or list(outcomes)
+    round_counts = sorted({row.rounds for row in rows})
+    styles = {r: nested_style(order, len(round_counts)) for order, r in enumerate(round_counts)}
+    keys = {f"R = {rounds:,}": line_style for rounds, line_style in styles.items()}
+    if any(map(_is_interval, rows)):
+        keys["upper to lower bound"] = {"color": INK, "marker": "$⋮$", "linestyle": "none"}
+    figure, columns = panel_grid(
+        list(networks),
+        [f"{outcome.capitalize()},\nprobability per election" for outcome in drawn],
+        {label: Line2D([], [], **key) for label, key in keys.items()},
+        _notes(rows, omitted=[outcome for outcome in outcomes if outcome not in drawn]),
+    )
+    zero_levels = [
+        _scale_y(axes, outcomes[outcome]) for axes, outcome in zip(columns[0], drawn, strict=True)
+    ]
+    for panels, network in zip(columns, networks.values(), strict=True):
+        for axes, outcome, zero in zip(panels, drawn, zero_levels, strict=True):
+            found = [row for row in network if row.outcome == outcome]
+            for rounds, line in sorted(_grouped(found, lambda row: row.rounds).items()):
+                _draw_line(axes, sorted(line, key=lambda row: row.loss), zero, styles[rounds])
+            _explain_zeros(axes, found)
+            if any(row.probability_min == 0.0 for row in outcomes[outcome]):
+                axes.axhline(zero, color=PALE, linewidth=0.6, zorder=0)
+        measured_axis(panels[-1], (row.loss for row in network), _label, always_log=True)
+        panels[-1].set_xlabel("Packet loss")
+    return figure
+
+
+def _grouped(rows: Iterable[ExactRow], key: Callable[[ExactRow], Key]) -> dict[Key, list[ExactRow]]:
+    groups: dict[Key, list[ExactRow]] = {}
+    for row in rows:
+        groups.setdefault(key(row), []).append(row)
+    return groups
+
+
+def _title(row: ExactRow) -> str:
+    graph = row.graph.capitalize() if row.graph in GRAPHS else row.graph
+    bursts = "" if row.burst_ms is None else f", bursts of {row.burst_ms:.12g} ms"
+    return f"{graph}, {row.boards:,} boards, {row.protocol}{bursts}"
+
+
+def _is_interval(row: ExactRow) -> bool:
+    return row.probability_min < row.probability
+
+
+def _notes(rows: Sequence[ExactRow], omitted: Sequence[str]) -> list[str]:
+    scope = "First election, with all orders of urgency equally likely."
+    if all(row.burst_ms is None for row in rows):
+        scope += " Losses are independent."
+    notes = [scope]
+    if any(map(_is_interval, rows)):
+        notes.append("Where the probability is only bounded, the point is its upper bound.")
+    if omitted:
+        notes.append(" ".join(f"{outcome.capitalize()}: never." for outcome in omitted))
+    return notes
+
+
+def _scale_y(axes: Axes, rows: Sequence[ExactRow]) -> float:
+    """Label the shared axis with powers of ten, and return the height that stands for zero."""
+    bounds = [bound for row in rows for bound in (row.probability_min, row.probability)]
+    exponents = [log10(bound) for bound in bounds if bound > 0.0] or [0.0]
+    top = min(ceil(max(exponents)), 0)
+    decades = max(top - floor(min(exponents)), 1)
+    ticks = range(top, top - decades - 1, -ceil(decades / DECADE_TICKS_MAX))
+    labels: dict[float, str] = {tick: _power(tick) if tick else "1" for tick in ticks}
+    zero = top - (1.0 + ZERO_GAP) * decades
+    if 0.0 in bounds:
+        labels[zero] = "0"
+    axes.set_yticks(list(labels), list(labels.values()))
+    axes.set_ylim(min(top - decades, *labels) - 0.07 * decades, top + 0.07 * decades)
+    return zero
+
+
+def _draw_line(
+    axes: Axes, rows: Sequence[ExactRow], zero: float, line_style: dict[str, Any]
+) -> None:
+    """Draw the points of one R. No line leads to a zero, which is infinitely far away."""
+
+    def height(probability: float) -> float:
+        return log10(probability) if probability > 0.0 else zero
+
+    for piece in _grouped(rows, lambda row: (row.loss > 0.0, row.probability > 0.0)).values():
+        heights = [height(row.probability) for row in piece]
+        axes.plot([row.loss for row in piece], heights, **line_style)
+    for row in filter(_is_interval, rows):
+        ends = height(row.probability), height(row.probability_min)
+        axes.plot((row.loss, row.loss), ends, markevery=[1], **line_style | BOUND)
+
+
+def _explain_zeros(axes: Axes, rows: Sequence[ExactRow]) -> None:
+    """State for which R the search found no failure, and how far that result reaches."""
+    lines = [
+        f"R = {', '.join(map(str, sorted({row.rounds for row in group})))}: {finding}"
+        for finding, group in _grouped(rows, _finding).items()
+        if finding
+    ]
+    size, available_in = rcParams["legend.fontsize"], 0.9 * axes.bbox.width / axes.figure.dpi
+    text = "\n".join(wrapped(line, size, available_in) for line in lines)
+    # Probabilities rise with the loss, so the lower right corner is usually empty.
+    axes.text(0.97, 0.13, text, transform=axes.transAxes, ha="right", va="bottom", size=size)
+
+
+def _finding(row: ExactRow) -> str:
+    """Describe an outcome without a failing pattern; return "" if it has one."""
+    if row.never:
+        return NEVER
+    if isinstance(row.fewest_lost, int):
+        return ""
+    if isinstance(row.fewest_lost_if_tied, int):
+        return "found only with equal urgencies"
+    return f"not with up to {row.searched_losses} lost"
+
+
+def _label(probability: float) -> str:
+    if not 0.0 < probability < PLAIN_FROM:
+        return f"{probability:.12g}"
+    mantissa, exponent = f"{probability:.11e}".split("e")
+    factor = "" if float(mantissa) == 1.0 else f"{float(mantissa):.12g}·"
+    return factor + _power(int(exponent))
+
+
+def _power(exponent: int) -> str:
+    return "10" + str(exponent).translate(SUPERSCRIPTS)
