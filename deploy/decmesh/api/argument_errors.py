@@ -16,6 +16,8 @@ ARGUMENTS = {
     },
     **{name: name for name in ("loss", "epochs", "rounds", "protocol", "bus", "frame", "edges")},
     **{name: name for name in ("channel", "range", "weakest", "noise")},
+    "exact": "exact=True",
+    "burst": "burst_ms",
     "third-column": "third_column",
     "delay": "delay_ms",
     "tick": "tick_ms",

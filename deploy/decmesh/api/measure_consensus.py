@@ -2,22 +2,27 @@
 
 import sys
 from collections.abc import Iterable
+from contextlib import nullcontext
 from math import isfinite
 from numbers import Real
 from os import PathLike, fspath
+from pathlib import Path
 from typing import Any, Literal
 
 from decmesh.api.argument_errors import naming_arguments
+from decmesh.api.notes import log_note
 from decmesh.api.scenario import class_reference
 from decmesh.api.sweeps import listed, one_of, open_sweep, reject, warn, whole_number
 from decmesh.api.table import Table
 from decmesh.failure import writing
+from decmesh.launch.folders import claimed_folder
 from decmesh.progress import progress
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.studies.consensus import network, run
 from decmesh.studies.consensus.arc_file import GraphFileOptions
 from decmesh.studies.consensus.count_lists import parse_counts
-from decmesh.studies.consensus.graph_choice import FAMILIES, split_graphs
+from decmesh.studies.consensus.exact import counterexample, measurement, rows
+from decmesh.studies.consensus.graph_choice import split_graphs
 from decmesh.studies.consensus.journal import EPOCH_BATCHES
 from decmesh.studies.consensus.request import ConsensusRequest, case_notes, cases_of
 from decmesh.studies.consensus.variants import delay_notes
@@ -29,9 +34,9 @@ Name = str | PathLike[str]
 
 def measure_consensus(
     *,
-    boards: int | str | Iterable[int] = (3, 5, 10, 20, 50),
-    graph: Name | Iterable[Name] = FAMILIES,
-    loss: float | str | Iterable[float | str] = (0.0, 0.1, 0.3),
+    boards: int | str | Iterable[int] | None = None,
+    graph: Name | Iterable[Name] | None = None,
+    loss: float | str | Iterable[float | str] | None = None,
     epochs: int | None = None,
     rounds: int | str | Iterable[int] | None = None,
     seed: int = 1,
@@ -46,6 +51,8 @@ def measure_consensus(
     range: int | str | Iterable[int | str] = (1, "all"),  # noqa: A002 - as on the command line
     weakest: float | str = 0.001,
     noise: float | str = 0.0,
+    exact: bool = False,
+    burst_ms: float | str | None = None,
     workers: int | None = None,
     out: Name | None = None,
     scheduler: str | None = None,
@@ -54,9 +61,16 @@ def measure_consensus(
 
         table = decmesh.measure_consensus(boards=[3, 10], graph="line", loss=[0, 0.2])
 
-    The arguments are the command's options. Those with several values take a list, and every
-    combination is a row. If a custom protocol fails, its row has the error in `failure`. No files
-    are kept without `out`. Raises `FailedError` if an argument is invalid.
+    The arguments are the command's options, with the same defaults. Those with several values take
+    a list, and every combination is a row. If a custom protocol fails, its row has the error in
+    `failure`. No files are kept without `out`. Raises `FailedError` if an argument is invalid.
+
+    With `exact`, the rows are those of `exact.csv`, one for each outcome too. `never` is true only
+    if a complete search found no such failure. A rule that fails, or that cannot be searched,
+    raises `FailedError`.
+
+        table = decmesh.measure_consensus(exact=True, boards=3, protocol="quorum")
+        assert all(row["never"] for row in table if row["outcome"] == "several winners")
     """
     notes: list[str] = []
     with naming_arguments():
@@ -64,10 +78,13 @@ def measure_consensus(
         one_of("edges", edges, None, "directed", "undirected")
         one_of("third_column", third_column, None, "rounds", "weight")
         one_of("channel", channel, "wires", "superposition")
+        one_of("exact", exact, False, True)
         request = ConsensusRequest(
-            boards=_counts("boards", boards, least=2),
-            graphs=_graphs(graph),
-            losses=[_number("loss", value) for value in _items("loss", loss)],
+            boards=None if boards is None else _counts("boards", boards, least=2),
+            graphs=None if graph is None else _graphs(graph),
+            losses=None
+            if loss is None
+            else [_number("loss", value) for value in _items("loss", loss)],
             epochs=None if epochs is None else whole_number("epochs", epochs),
             rounds=None if rounds is None else _counts("rounds", rounds, least=1),
             seed=whole_number("seed", seed, least=0),
@@ -81,7 +98,11 @@ def measure_consensus(
             weakest=_number("weakest", weakest),
             noise=_number("noise", noise),
             files=GraphFileOptions(edges, third_column, notes.append),
+            exact=exact,
+            burst=None if burst_ms is None else _duration("burst_ms", burst_ms),
         )
+        if exact:
+            return _measure_exactly(request, out, scheduler, workers, notes)
         table = _measure(request, out, scheduler, workers, notes)
     warn(notes)
     return table
@@ -114,6 +135,34 @@ def _measure(
     failures = dict.fromkeys(result.failure for result in results if result.failure)
     notes += [*delay_notes(request.delay, request.tick), *case_notes(cases), *list(failures)[:1]]
     return table
+
+
+def _measure_exactly(
+    request: ConsensusRequest,
+    out: Name | None,
+    scheduler: str | None,
+    workers: int | None,
+    notes: list[str],
+) -> Table:
+    try:
+        plan = measurement.plan_of(request, scheduler, workers)
+    except ValueError as error:
+        reject(str(error))
+    for note in (*notes, *plan.notes):
+        log_note(note)
+    with nullcontext() if out is None else claimed_folder(Path(out)) as folder:
+        with progress("exact search", len(plan.cases), "left") as advance:
+            results = [measurement.search_case(plan, case, advance) for case in plan.cases]
+        found = [row for result in results for row in rows.rows_of(result)]
+        if folder is not None:
+            examples = counterexample.counterexamples(results)
+            with writing(folder):
+                rows.write_csv(found, folder)
+                counterexample.write_scenarios(examples, folder)
+            for example in examples:
+                if example.obstacle:
+                    log_note(f"{example.name} is not written, because {example.obstacle}")
+    return Table(row._asdict() for row in found)
 
 
 def _items(name: str, values: Any) -> list[Any]:

@@ -31,20 +31,20 @@ if TYPE_CHECKING:
     from decmesh.studies.consensus.network import BatchResult
 
 NAME = "measure-consensus"
-FAMILIES = "line,ring,tree,random"
 BoardsOption = Annotated[
-    str,
+    str | None,
     typer.Option(
         metavar="N,N,…",
-        help="Numbers of boards, or ranges such as 3:12:3 and 4:64:x2; ignored for a graph file.",
+        help="Numbers of boards, or ranges such as 3:12:3 and 4:64:x2; ignored for a graph file."
+        " Default: 3,5,10,20,50; with --exact, 3,4.",
     ),
 ]
 GraphOption = Annotated[
-    str,
+    str | None,
     typer.Option(
         metavar="NAME,FILE,…",
         help="Topologies: line, ring, tree, random, small-world, or an edge-list, CSV or GraphML"
-        " file.",
+        " file. Default: line,ring,tree,random; with --exact, line.",
     ),
 ]
 EdgesOption = Annotated[
@@ -59,7 +59,12 @@ ThirdColumnOption = Annotated[
     ),
 ]
 LossOption = Annotated[
-    str, typer.Option(metavar="P,P,…", help="Frame loss probabilities, 0 to 0.9 or 90%.")
+    str | None,
+    typer.Option(
+        metavar="P,P,…",
+        help="Frame loss probabilities, 0 to 0.9 or 90%. Default: 0,0.1,0.3; with --exact,"
+        " 0.0001,0.01,0.1.",
+    ),
 ]
 RoundsOption = Annotated[
     str | None,
@@ -134,13 +139,28 @@ EpochsOption = Annotated[
     int | None, typer.Option(min=1, help="Elections per case. Default: 1000; with --protocol, 100.")
 ]
 
+ExactOption = Annotated[
+    bool,
+    typer.Option(
+        "--exact",
+        help="Try every pattern of lost frames and every order of urgencies, on up to six boards.",
+    ),
+]
+BurstOption = Annotated[
+    str | None,
+    typer.Option(
+        metavar="TIME",
+        help="With --exact: lose frames in bursts of this mean length, at the same mean loss.",
+    ),
+]
+
 
 def consensus(
-    boards: BoardsOption = "3,5,10,20,50",
-    graph: GraphOption = FAMILIES,
+    boards: BoardsOption = None,
+    graph: GraphOption = None,
     edges: EdgesOption = None,
     third_column: ThirdColumnOption = None,
-    loss: LossOption = "0,0.1,0.3",
+    loss: LossOption = None,
     epochs: EpochsOption = None,
     rounds: RoundsOption = None,
     seed: ConsensusSeedOption = 1,
@@ -154,6 +174,8 @@ def consensus(
     range_: RangeOption = "1,all",
     weakest: WeakestOption = 0.001,
     noise: NoiseOption = 0.0,
+    exact: ExactOption = False,
+    burst: BurstOption = None,
     workers: WorkersOption = None,
     scheduler: SchedulerOption = None,
     out_folder: OutOption = None,
@@ -164,7 +186,8 @@ def consensus(
     Runs elections with random urgencies and no body. An in-process run can have
     thousands of boards; --processes is limited by cores and memory. To resume
     an interrupted in-process measurement, repeat the command with the same
-    --out.
+    --out. With --exact, a search replaces the sample: it proves that a failure
+    never occurs, or gives its probability and its smallest cause.
 
     Example: decmesh measure consensus --boards 3,10,100 --loss 0,0.2
     """
@@ -175,15 +198,29 @@ def consensus(
 
     graph_files: list[GraphInterpretation] = []
     request = ConsensusRequest(
-        _counts(boards, "--boards"),
-        split_graphs(graph),
-        parse_numbers(loss, fraction, "--loss", "0,0.1 or 0,10%"),
+        None if boards is None else _counts(boards, "--boards"),
+        None if graph is None else split_graphs(graph),
+        None if loss is None else parse_numbers(loss, fraction, "--loss", "0,0.1 or 0,10%"),
         epochs,
         None if rounds is None else _counts(rounds, "--rounds"),
         *(seed, protocol, bus, delay, frame, tick),
         *(channel == "superposition", range_, weakest, noise),
         GraphFileOptions(edges, third_column, log, graph_files.append),
+        *(exact, burst),
     )
+    if exact:
+        from decmesh.cli.exact_consensus import measure_exactly
+
+        measure_exactly(
+            request,
+            graph_files,
+            out_folder,
+            scheduler,
+            workers,
+            processes=processes,
+            as_json=as_json,
+        )
+        return
     try:
         cases = cases_of(request, processes=processes, on_cluster=bool(scheduler))
     except ValueError as error:

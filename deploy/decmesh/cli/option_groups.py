@@ -39,6 +39,7 @@ OPTION_GROUPS = {
     "measure consensus": {
         COMMON: "--boards --graph --loss --delay --processes --out --json",
         "Elections": "--protocol --rounds --epochs --tick --seed",
+        "Exact search": "--exact --burst",
         "Graph files": "--edges --third-column",
         "Buses": "--bus --frame",
         "Wireless": "--channel --range --weakest --noise",

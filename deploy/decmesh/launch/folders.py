@@ -37,6 +37,18 @@ def new_folder(out: Path | None, name: str) -> Path:
 
 
 @contextmanager
+def claimed_folder(out: Path) -> Iterator[Path]:
+    """Yield a `new_folder`, and release its claim on exit, for a process that lives on."""
+    folder = new_folder(out, "")
+    claim = _CLAIMS.pop()
+    try:
+        yield folder
+    finally:
+        with suppress(OSError):
+            claim.unlink()
+
+
+@contextmanager
 def subfolders(parent: Path, names: Sequence[str]) -> Iterator[list[Path]]:
     """Yield new folders in a claimed one. If all are still empty after an error, remove them."""
     folders = [new_folder(parent / name, name) for name in names]

@@ -12,17 +12,31 @@ from decmesh.studies.consensus.graph_choice import FAMILIES
 from decmesh.studies.consensus.run import grid
 from decmesh.studies.consensus.step_choice import unused_scenario_notes
 from decmesh.studies.consensus.variants import Variant
+from module_agent.firmware.config import ProgramSource
 
 EPOCHS, PROTOCOL_EPOCHS = 1000, 100
 ROUNDS_MAX = 100_000
+RANGES, WEAKEST = "1,all", 0.001
+
+
+class Defaults(NamedTuple):
+    """The values of the options whose defaults depend on `--exact`."""
+
+    boards: Sequence[int]
+    graphs: Sequence[str]
+    losses: Sequence[float]
+
+
+SAMPLING_DEFAULTS = Defaults((3, 5, 10, 20, 50), FAMILIES, (0.0, 0.1, 0.3))
+EXACT_DEFAULTS = Defaults((3, 4), ("line",), (1e-4, 0.01, 0.1))
 
 
 class ConsensusRequest(NamedTuple):
     """The options of a measurement. Those that are text have the syntax of the command."""
 
-    boards: Sequence[int]
-    graphs: Sequence[str]
-    losses: Sequence[float]
+    boards: Sequence[int] | None
+    graphs: Sequence[str] | None
+    losses: Sequence[float] | None
     epochs: int | None
     rounds: Sequence[int] | None
     seed: int
@@ -36,6 +50,8 @@ class ConsensusRequest(NamedTuple):
     weakest: float
     noise: float
     files: GraphFileOptions
+    exact: bool
+    burst: str | None
 
 
 def cases_of(
@@ -46,30 +62,39 @@ def cases_of(
     for rounds in request.rounds or ():
         if not 1 <= rounds <= ROUNDS_MAX:
             raise ValueError(f"--rounds {rounds} is out of range; use 1 to {ROUNDS_MAX}")
+    if request.burst is not None and not request.exact:
+        raise ValueError("--burst needs --exact; add it, or omit --burst")
+    defaults = EXACT_DEFAULTS if request.exact else SAMPLING_DEFAULTS
+    graphs = request.graphs or defaults.graphs
     chosen = _variants(request.protocol, request.bus, request.delay, request.frame, request.tick)
+    if request.exact:
+        _check_searchable(chosen)
     if processes:
         _check_ideal(chosen, "--processes")
     if on_cluster:
         _check_local(chosen)
     if request.wireless:
-        _check_wireless_options(request.graphs, processes=processes)
+        _check_wireless_options(graphs, processes=processes)
         _check_ideal(chosen, "--channel superposition")
         air = wireless_cases.wireless_channel(request.weakest, request.noise)
         ranges = wireless_cases.parse_ranges(request.ranges)
         networks = partial(wireless_cases.wireless_grid, air, ranges)
     else:
-        networks = partial(grid, graphs=request.graphs, files=request.files)
-    epochs = request.epochs or (PROTOCOL_EPOCHS if is_comparison else EPOCHS)
+        networks = partial(grid, graphs=graphs, files=request.files)
+    epochs = (
+        1 if request.exact else request.epochs or (PROTOCOL_EPOCHS if is_comparison else EPOCHS)
+    )
+    beyond_r = not (is_comparison or request.exact)
     by_network: dict[object, list[ConsensusCase]] = {}
     for given in request.rounds or [None]:
         cases = networks(
-            boards=request.boards,
-            losses=request.losses,
+            boards=request.boards or defaults.boards,
+            losses=request.losses or defaults.losses,
             rounds=given,
             epochs=epochs,
             seed=request.seed,
         )
-        for case in comparison.with_variants(cases, chosen, given, beyond_r=not is_comparison):
+        for case in comparison.with_variants(cases, chosen, given, beyond_r=beyond_r):
             by_network.setdefault((case.topology, case.air), []).append(case)
     return [case for cases in by_network.values() for case in cases]
 
@@ -111,6 +136,21 @@ def _check_ideal(chosen: Sequence[Variant], option: str) -> None:
     for variant in chosen:
         if options := variant.options:
             raise ValueError(f"{option} cannot be combined with {options[0]}; omit one of them")
+
+
+def _check_searchable(chosen: Sequence[Variant]) -> None:
+    """Raise ValueError unless all variants are Python rules on links without delay or bus."""
+    for variant in chosen:
+        protocol = variant.protocol
+        if variant.bus is not None or variant.delay_ticks:
+            option = "--delay" if variant.bus is None else "--bus"
+            raise ValueError(f"--exact cannot be combined with {option}; omit one of them")
+        if protocol.firmware is not None or isinstance(protocol.source, ProgramSource):
+            kind = "JSON program" if protocol.firmware is None else "step board"
+            raise ValueError(
+                f"--exact cannot search the {kind} {protocol.label}, whose state is in another"
+                " process; write the rule as a Python class, or omit --exact"
+            )
 
 
 def _check_local(chosen: Sequence[Variant]) -> None:

@@ -131,7 +131,7 @@ def parse_buses(text: str, tick_ns: int = TICK_NS) -> list[BusChoice | None]:
 
 def parse_tick_ns(text: str) -> int:
     """Parse `--tick`. Raises ValueError."""
-    tick_ns = _duration_ns(text, "--tick")
+    tick_ns = duration_ns(text, "--tick")
     if not TICK_NS_MIN <= tick_ns <= TICK_NS_MAX:
         raise ValueError(f"--tick {text:.40} is out of range; use 0.01ms to 1s")
     return round(tick_ns)
@@ -141,7 +141,7 @@ def parse_delays(text: str, tick_ns: int) -> list[int]:
     """Parse `--delay` into ticks, rounded up. Raises ValueError."""
     delays = []
     for item in _items(text):
-        delay_ms, tick_ms = _duration_ns(item, "--delay") / 1e6, tick_ns / 1e6
+        delay_ms, tick_ms = duration_ns(item, "--delay") / 1e6, tick_ns / 1e6
         if (ticks := ticks_up(delay_ms, tick_ms)) > DELAY_TICKS_MAX:
             raise ValueError(
                 f"--delay {item:.40} must be 0 to {DELAY_TICKS_MAX * tick_ms:g}ms;"
@@ -154,7 +154,7 @@ def parse_delays(text: str, tick_ns: int) -> list[int]:
 def delay_notes(text: str, tick: str) -> Iterator[str]:
     """Yield a note for each value of a valid `--delay` that is rounded up."""
     for item in _items(text):
-        delay_ms = _duration_ns(item, "--delay") / 1e6
+        delay_ms = duration_ns(item, "--delay") / 1e6
         yield from rounding_notes("delay", delay_ms, parse_tick_ns(tick) / 1e6)
 
 
@@ -193,7 +193,8 @@ def _with_settings(label: str, option: str, separator: str = "/") -> tuple[str, 
     return name, {key: value_of(value) for key, value in pairs}
 
 
-def _duration_ns(text: str, option: str) -> float:
+def duration_ns(text: str, option: str) -> float:
+    """Parse the duration of an option. Raises ValueError."""
     with suppress(ValueError):
         if (time_s := seconds(text, is_short=True)) >= 0.0:
             return time_s * 1e9

@@ -4,10 +4,20 @@ A limited search must not pass for a proof. Its rows therefore never contain `ne
 columns with the plain names hold the pessimistic end of each interval.
 """
 
+from collections.abc import Iterator, Sequence
+from math import isfinite
+from pathlib import Path
 from typing import NamedTuple
+
+from decmesh.studies.consensus.case import ConsensusCase
+from decmesh.studies.consensus.exact.examples import pattern_lines, smallest_example
+from decmesh.studies.consensus.exact.results import ExactResult, Failures, Scope
+from decmesh.tabular.csv_file import write_csv_records
 
 CSV = "exact.csv"
 NEVER = "never"
+PERIOD_S = 0.1
+"""The default of `election.period_s`."""
 
 
 class ExactRow(NamedTuple):
@@ -43,3 +53,52 @@ class ExactRow(NamedTuple):
     """The frames of one election."""
     searched_losses: int
     """Patterns with up to so many lost frames were tried. It equals `frames` if all were."""
+    pattern: str | None = None
+    """A smallest failing pattern, also if it needs a tie; None if none was found."""
+
+
+def rows_of(result: ExactResult) -> Iterator[ExactRow]:
+    """Yield the rows of one search, by outcome and loss."""
+    case, scope, period = result.case, result.scope, period_s(result.case)
+    burst_ms = result.burst_ticks and float(f"{result.burst_ticks * case.variant.ms(1):.12g}")
+    for outcome, found in result.outcomes.items():
+        example = smallest_example(found)
+        for loss, mean, worst in found.risks:
+            yield ExactRow(
+                graph=case.network,
+                boards=case.boards,
+                protocol=case.variant.protocol.label,
+                rounds=case.rounds,
+                loss=loss,
+                burst_ms=burst_ms,
+                outcome=outcome.value,
+                never=scope.is_complete and example is None,
+                fewest_lost=_fewest_lost(found.distinct, scope),
+                fewest_lost_if_tied=_fewest_lost(found.tied, scope),
+                probability=mean.high,
+                probability_min=mean.low,
+                worst_order=worst.high,
+                worst_order_min=worst.low,
+                period_s=period,
+                mtbf_s=period / mean.high if mean.high and isfinite(period / mean.high) else None,
+                frames=scope.frames,
+                searched_losses=scope.frames if scope.lost_max is None else scope.lost_max,
+                pattern=example and "; ".join(pattern_lines(case, example)),
+            )
+
+
+def period_s(case: ConsensusCase) -> float:
+    """Return the default election period, or the shortest that has room for R rounds."""
+    return max(PERIOD_S, (case.rounds + 1) * case.variant.tick_ns / 1e9)
+
+
+def write_csv(rows: Sequence[ExactRow], folder: Path) -> Path:
+    """Write the rows, and return the file. Raises OSError."""
+    write_csv_records([row._asdict() for row in rows], folder / CSV)
+    return folder / CSV
+
+
+def _fewest_lost(failures: Failures, scope: Scope) -> int | str:
+    if failures.fewest_lost is not None:
+        return failures.fewest_lost
+    return NEVER if scope.is_complete else f"not with up to {scope.lost_max}"

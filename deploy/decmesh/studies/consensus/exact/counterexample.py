@@ -1,0 +1,222 @@
+"""A failing pattern on a line of three boards, as a scenario that extends `paper`.
+
+1. The body starts upright, so the reference of a board is its urgency in the first election.
+2. A cut in tick r loses the frame that round r consumes, although that was sent in tick r - 1
+   (S14).
+3. Only one command acts per tick (S15), and a rule can behave differently on a robot. A scenario
+   therefore counts only if it has been run, and has failed with the winners of the pattern.
+"""
+
+import os
+import re
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from itertools import count, groupby
+from math import degrees
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, NamedTuple
+
+from decmesh.atomic_file import atomic_text
+from decmesh.evaluation.evaluate import evaluate
+from decmesh.evaluation.judged_run import Numbers
+from decmesh.evaluation.policy import Policy
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.judgement import Status
+from decmesh.scenario.formats import CURRENT_FORMAT
+from decmesh.scenario.prepare import prepare
+from decmesh.scenario.uses import TEST
+from decmesh.scenario.writing import toml
+from decmesh.studies.consensus.case import ConsensusCase
+from decmesh.studies.consensus.exact.examples import (
+    JOINTS,
+    is_paper_line,
+    smallest_examples,
+    winners,
+)
+from decmesh.studies.consensus.exact.results import ExactResult, Example, Outcome
+from module_agent.firmware.config import Source
+from protocol.robot.scenario import ScenarioError
+
+REQUIREMENTS = {
+    Outcome.SEVERAL_WINNERS: "several_enabled == 0",
+    Outcome.NO_WINNER: "none_enabled == 0",
+    Outcome.NO_AGREEMENT: "agreed == 1",
+}
+TICKS_PER_S, PERIOD_TICKS = 1000, 100
+"""The tick and the election period of `paper`."""
+DEGREES_PER_URGENCY = (10.0, degrees(1.0))
+"""Small references keep the robot standing. A rule with thresholds needs the searched values."""
+_ONE_COMMAND = "its losses need several commands in one tick"
+_DIFFERS = "the election ends differently on the robot"
+
+
+class Counterexample(NamedTuple):
+    """The scenario for one outcome of one case, or the reason why there is none."""
+
+    case: ConsensusCase
+    outcome: Outcome
+    example: Example
+    name: str
+    """The name of the file."""
+    text: str | None
+    obstacle: str | None
+
+
+class Cut(NamedTuple):
+    """A cut of the frames from `sender` to `receiver`, and back unless it is `one_way`."""
+
+    start_tick: int
+    end_tick: int
+    sender: int
+    receiver: int
+    one_way: bool = True
+
+
+def counterexamples(results: Sequence[ExactResult]) -> list[Counterexample]:
+    """Build and run a scenario for each failing outcome on a line of three."""
+    found, names = [], Counter[str]()
+    for result in filter(lambda result: is_paper_line(result.case), results):
+        case = result.case
+        protocol = case.variant.protocol.name.rpartition(":")[2]
+        for outcome, searched in result.outcomes.items():
+            if examples := smallest_examples(searched):
+                stem = re.sub(r"[^a-z0-9]+", "-", f"{outcome} {protocol} r{case.rounds}".lower())
+                names[stem] += 1
+                name = f"{stem}.toml" if names[stem] == 1 else f"{stem}-{names[stem]}.toml"
+                found.append(_first_reproduced(case, outcome, examples, name))
+    return found
+
+
+def write_scenarios(found: Sequence[Counterexample], folder: Path) -> list[Path]:
+    """Write the scenarios that were reproduced, and return their files. Raises OSError."""
+    return [
+        _write(folder / example.name, example.text, example.case.variant.protocol.source)
+        for example in found
+        if example.text is not None
+    ]
+
+
+def _first_reproduced(
+    case: ConsensusCase, outcome: Outcome, examples: Sequence[Example], name: str
+) -> Counterexample:
+    obstacle = _ONE_COMMAND
+    for example in examples:
+        if (cuts := _cuts(example, case.rounds)) is None:
+            continue
+        for scale in DEGREES_PER_URGENCY:
+            references_deg = [round(scale * urgency, 12) for urgency in example.urgencies]
+            text = _scenario_text(case, outcome, references_deg, cuts)
+            if (problem := _problem(case, outcome, example, text)) is None:
+                return Counterexample(case, outcome, example, name, text, None)
+            obstacle = problem
+    return Counterexample(case, outcome, examples[0], name, None, obstacle)
+
+
+def _cuts(example: Example, rounds: int) -> list[Cut] | None:
+    """Return cuts that start and end in distinct ticks; None if the pattern allows none.
+
+    A cut from the first round may start in tick 0, and one into the last round may end later.
+    """
+    cuts, taken = [], set[int]()
+    for cut in _outages(example):
+        starts = [1, 0] if cut.start_tick == 1 else [cut.start_tick]
+        ends = count(cut.end_tick) if cut.end_tick > rounds else [cut.end_tick]
+        start = next((tick for tick in starts if tick not in taken), None)
+        end = next((tick for tick in ends if tick not in taken), None)
+        if start is None or end is None:
+            return None
+        taken |= {start, end}
+        cuts.append(cut._replace(start_tick=start, end_tick=end))
+    return sorted(cuts)
+
+
+def _outages(example: Example) -> Iterator[Cut]:
+    """Join the losses of consecutive rounds, and of both directions in the same rounds."""
+    one_way = []
+    frames = sorted((frame.sender, frame.receiver, frame.round) for frame in example.lost)
+    for (sender, receiver, _), run in groupby(
+        enumerate(frames), key=lambda item: (*item[1][:2], item[1][2] - item[0])
+    ):
+        rounds = [round_ for _, (_, _, round_) in run]
+        one_way.append(Cut(rounds[0], rounds[-1] + 1, sender, receiver))
+    for cut in sorted(one_way):
+        if cut._replace(sender=cut.receiver, receiver=cut.sender) not in one_way:
+            yield cut
+        elif cut.sender < cut.receiver:
+            yield cut._replace(one_way=False)
+
+
+def _scenario_text(
+    case: ConsensusCase, outcome: Outcome, references_deg: Sequence[float], cuts: Sequence[Cut]
+) -> str:
+    protocol = case.variant.protocol
+    period_ticks = max(PERIOD_TICKS, 2 * case.rounds)
+    election: dict[str, Any] = {"protocol": protocol.name, "rounds": case.rounds}
+    if period_ticks > PERIOD_TICKS:
+        election["period_s"] = period_ticks / TICKS_PER_S
+    if protocol.params:
+        election["params"] = dict(protocol.params)
+    tables = {
+        "format": CURRENT_FORMAT,
+        "extends": "paper",
+        "description": f"The fewest lost frames that end the first election with {outcome}.",
+        "require": [REQUIREMENTS[outcome]],
+        "run": {"duration_s": period_ticks / TICKS_PER_S, "seed": case.seed},
+        "election": election,
+        "board": {
+            joint: {"initial_deg": 0.0, "reference_deg": reference_deg}
+            for joint, reference_deg in zip(JOINTS, references_deg, strict=True)
+        },
+    }
+    events = [
+        {
+            "at_s": cut.start_tick / TICKS_PER_S,
+            "do": "cut",
+            "link": f"{JOINTS[cut.sender]}-{JOINTS[cut.receiver]}",
+            "one_way": cut.one_way,
+            "duration_s": (cut.end_tick - cut.start_tick) / TICKS_PER_S,
+        }
+        for cut in cuts
+    ]
+    return toml(tables | ({"event": events} if events else {}))
+
+
+def _problem(case: ConsensusCase, outcome: Outcome, example: Example, text: str) -> str | None:
+    """Run a scenario; return how it differs from the pattern, or None if it fails alike."""
+    with TemporaryDirectory(prefix="decmesh-") as folder:
+        path = _write(Path(folder, "trial.toml"), text, case.variant.protocol.source)
+        try:
+            run = evaluate(prepare(str(path), [], TEST).scenario, Policy(), measure=_first_election)
+        except ScenarioError as error:
+            return "it is invalid: " + str(error).splitlines()[0].replace(f"{path}: ", "")
+    if run.error or run.numbers.get("crashed"):
+        return "the rule fails on the robot"
+    is_violated = run.requirements[REQUIREMENTS[outcome]].status is Status.FAIL
+    return (
+        None if is_violated and run.numbers.get("winners") == winners(case, example) else _DIFFERS
+    )
+
+
+def _first_election(analysis: RunAnalysis) -> Numbers:
+    if (epochs := analysis.epochs) is None or not len(epochs.number):
+        return {}
+    return {"winners": epochs.enabled[0].nonzero()[0].tolist(), "crashed": bool(epochs.crashed[0])}
+
+
+def _write(path: Path, text: str, source: Source | None) -> Path:
+    """Write a scenario, with a symbolic link to the file of its rule.
+
+    A copy would lack the rule's imports, and would still fail after the rule has been corrected.
+    Without the link, the scenario works from the folder in which the rule was found.
+    """
+    with atomic_text(path) as file:
+        file.write(text)
+    if source is not None:
+        module = source.reference.partition(":")[0]
+        link = path.parent.joinpath(*module.split(".")).with_suffix(".py")
+        with suppress(OSError):
+            link.parent.mkdir(parents=True, exist_ok=True)
+            link.symlink_to(os.path.relpath(source.path, link.parent.resolve()))
+    return path

@@ -1,0 +1,70 @@
+"""The selection, the winners and the description of a failing pattern."""
+
+from collections.abc import Iterator
+from itertools import groupby
+
+from decmesh.studies.consensus.case import ConsensusCase
+from decmesh.studies.consensus.exact.results import Example, OutcomeResult
+from decmesh.studies.consensus.graphs import arc_table
+from decmesh.studies.consensus.rule_network import Wiring
+from module_agent.firmware.election.epochs import ReceivedGossip
+
+JOINTS = ("ankle", "knee", "hip")
+"""The boards of the scenario `paper`."""
+
+
+def needs_tie(found: OutcomeResult) -> bool:
+    """Return whether an outcome needs fewer lost frames with equal urgencies than without."""
+    distinct, tied = found.distinct.fewest_lost, found.tied.fewest_lost
+    return tied is not None and (distinct is None or tied < distinct)
+
+
+def smallest_examples(found: OutcomeResult) -> tuple[Example, ...]:
+    """Return the patterns with the fewest lost frames. They have a tie only if that saves one."""
+    return (found.tied if needs_tie(found) else found.distinct).examples
+
+
+def smallest_example(found: OutcomeResult) -> Example | None:
+    """Return the first of `smallest_examples`, if there is one."""
+    return next(iter(smallest_examples(found)), None)
+
+
+def is_paper_line(case: ConsensusCase) -> bool:
+    """Return whether a network is the line of three boards in `paper`, in the same order."""
+    table = arc_table(case.topology)
+    arcs = set(zip(table.senders.tolist(), table.receivers.tolist(), strict=True))
+    return arcs == {(0, 1), (1, 0), (1, 2), (2, 1)} and not table.is_scheduled
+
+
+def board_names(case: ConsensusCase) -> list[str]:
+    """Return the names in a graph file, the joints of a line of three, or else numbers."""
+    if is_paper_line(case) and not case.topology.labels:
+        return list(JOINTS)
+    return [case.topology.label(board) for board in range(case.boards)]
+
+
+def winners(case: ConsensusCase, example: Example) -> list[int]:
+    """Run a pattern that the search has verified, and return the enabled boards."""
+    wiring, lost = Wiring(case), set(example.lost)
+    elections = [wiring.election(board) for board in range(case.boards)]
+    for round_ in range(case.rounds + 1):
+        sent = [election.sent for election in elections]
+        for board, links in enumerate(wiring.links(round_)):
+            senders = wiring.senders[board]
+            received = [
+                ReceivedGossip(link, sent[senders[link]])
+                for link in links
+                if round_ and (round_, senders[link], board) not in lost
+            ]
+            elections[board].tick(round_, example.urgencies[board], received, links)
+    return [board for board, election in enumerate(elections) if election.enabled]
+
+
+def pattern_lines(case: ConsensusCase, example: Example) -> Iterator[str]:
+    """Yield the urgencies, and then a line for each round that loses frames."""
+    names = board_names(case)
+    pairs = zip(names, example.urgencies, strict=True)
+    yield "urgencies: " + ", ".join(f"{name} = {urgency:g}" for name, urgency in pairs)
+    for round_, frames in groupby(example.lost, key=lambda frame: frame.round):
+        arcs = (f"{names[frame.sender]} → {names[frame.receiver]}" for frame in frames)
+        yield f"round {round_}: {', '.join(arcs)} lost"

@@ -1,0 +1,113 @@
+"""The searches of one exact measurement. All options are checked before the first one starts."""
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple
+
+from decmesh.failure import FailedError
+from decmesh.studies.consensus.case import ConsensusCase
+from decmesh.studies.consensus.exact.budget import BOARDS_MAX, check_size
+from decmesh.studies.consensus.exact.results import ExactResult
+from decmesh.studies.consensus.exact.search import search
+from decmesh.studies.consensus.graphs import GRAPHS
+from decmesh.studies.consensus.request import (
+    RANGES,
+    WEAKEST,
+    ConsensusRequest,
+    case_notes,
+    cases_of,
+)
+from decmesh.studies.consensus.rule_network import ProtocolFailedError
+from decmesh.studies.consensus.variants import duration_ns, parse_tick_ns
+from protocol.process.exit_codes import ExitCode
+
+BURST_NS_MAX = 3600e9
+
+
+class ExactPlan(NamedTuple):
+    """One search for each case, which serves all losses."""
+
+    cases: Sequence[ConsensusCase]
+    losses: Sequence[float]
+    burst_ticks: float | None
+    notes: Sequence[str]
+
+
+def plan_of(
+    request: ConsensusRequest,
+    scheduler: str | None,
+    workers: int | None,
+    *,
+    processes: bool = False,
+) -> ExactPlan:
+    """Return the searches that a request needs. Raises ValueError."""
+    _check_options(request, scheduler, workers, processes=processes)
+    with_losses = cases_of(request)
+    losses = list(dict.fromkeys(case.loss for case in with_losses))
+    cases = list(dict.fromkeys(case._replace(loss=0.0) for case in with_losses))
+    for case in cases:
+        check_size(case, bursts=request.burst is not None)
+    burst_ticks = _burst_ticks(request, max(losses))
+    return ExactPlan(cases, losses, burst_ticks, list(_notes(request, cases)))
+
+
+def search_case(
+    plan: ExactPlan, case: ConsensusCase, advance: Callable[[float], None]
+) -> ExactResult:
+    """Search one case. Raises `FailedError` if its rule fails or cannot be searched."""
+    try:
+        return search(case, plan.losses, burst_ticks=plan.burst_ticks, advance=advance)
+    except ProtocolFailedError as error:
+        raise FailedError(ExitCode.FAULTED, str(error)) from error
+    except ValueError as error:
+        raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
+
+
+def _check_options(
+    request: ConsensusRequest, scheduler: str | None, workers: int | None, *, processes: bool
+) -> None:
+    """Raise ValueError for an option that a search would ignore, or for too many boards."""
+    given = {
+        "--processes": processes,
+        "--channel superposition": request.wireless,
+        "--range": request.ranges != RANGES,
+        "--weakest": request.weakest != WEAKEST,
+        "--noise": request.noise != 0.0,
+        "--epochs": request.epochs is not None,
+        "--frame": request.frame is not None,
+        "--scheduler": scheduler is not None,
+        f"--workers {workers}": workers not in (None, 1),
+    }
+    for option in filter(given.get, given):
+        raise ValueError(f"--exact cannot be combined with {option}; omit one of them")
+    has_family = request.graphs is None or any(graph in GRAPHS for graph in request.graphs)
+    # `check_size` needs the cases, and those of large networks take long to build.
+    if has_family and (boards := max(request.boards or [0])) > BOARDS_MAX:
+        raise ValueError(
+            f"--boards {boards} is too many, because --exact supports at most {BOARDS_MAX}; use"
+            " fewer boards, or sample without --exact"
+        )
+
+
+def _burst_ticks(request: ConsensusRequest, loss: float) -> float | None:
+    """Return the mean length of a burst. Raises ValueError if it cannot give the mean loss."""
+    if request.burst is None:
+        return None
+    tick_ns = parse_tick_ns(request.tick)
+    burst_ns = round(duration_ns(request.burst, "--burst"))
+    if not tick_ns <= burst_ns <= BURST_NS_MAX:
+        raise ValueError(
+            f"--burst {burst_ns / 1e6:g}ms is out of range; use one tick ({tick_ns / 1e6:g}ms) to 1h"
+        )
+    # A pause between two bursts lasts for at least one tick.
+    if burst_ns < (least_ns := round(tick_ns * loss / (1.0 - loss))):
+        raise ValueError(
+            f"--burst {burst_ns / 1e6:g}ms is too short for a mean loss of {loss:g}; use at least"
+            f" {least_ns / 1e6:.12g}ms"
+        )
+    return burst_ns / tick_ns
+
+
+def _notes(request: ConsensusRequest, cases: Sequence[ConsensusCase]) -> Iterator[str]:
+    if request.boards and all(case.topology.arcs for case in cases):
+        yield "--boards is not used, because a graph file defines its boards"
+    yield from case_notes(cases)

@@ -1,0 +1,174 @@
+"""The terminal output of an exact measurement: a block for each search, and then its scope."""
+
+from collections.abc import Iterator, Sequence
+from math import floor, log10
+from pathlib import Path
+from textwrap import fill
+
+from rich.table import Table
+
+from decmesh.studies.consensus.exact.counterexample import Counterexample
+from decmesh.studies.consensus.exact.examples import (
+    board_names,
+    needs_tie,
+    pattern_lines,
+    smallest_example,
+    winners,
+)
+from decmesh.studies.consensus.exact.results import ExactResult, Outcome
+from decmesh.studies.consensus.exact.rows import ExactRow, period_s, rows_of
+from decmesh.studies.labels import loss_label
+from decmesh.studies.tables import titled_table
+from protocol.process.shell import quote_path
+
+COLUMNS = 80
+PLAIN_FROM = 0.01
+"""Smaller probabilities are written with an exponent."""
+PLAIN_COUNT_MAX = 10**9
+YEAR_S = 365.25 * 86_400
+TIME_UNITS_S = {"years": YEAR_S, "days": 86_400.0, "h": 3600.0, "min": 60.0}
+
+
+def exact_report(
+    results: Sequence[ExactResult], scenarios: Sequence[Counterexample], folder: Path
+) -> Iterator[Table | str]:
+    """Yield the tables and lines. `folder` is the place of the scenarios."""
+    for result in results:
+        yield _table(result)
+        yield _wrapped(_extent(result))
+        own = {each.outcome: each for each in scenarios if each.case == result.case}
+        for outcome in result.outcomes:
+            yield from _pattern(result, outcome, own.get(outcome))
+        yield ""
+    for paragraph in _scope(results):
+        yield _wrapped(paragraph)
+    if written := [scenario for scenario in scenarios if scenario.text]:
+        path = quote_path(folder / written[0].name)
+        yield f"\nTo see a failure on the robot, run its scenario:\n  decmesh test {path}"
+    yield ""
+
+
+def _table(result: ExactResult) -> Table:
+    case, rows = result.case, list(rows_of(result))
+    losses = list(dict.fromkeys(row.loss for row in rows))
+    title = f"{case.network} of {case.boards} boards, {rows[0].protocol}, R = {case.rounds}"
+    table = titled_table(title)
+    table.add_column("outcome", no_wrap=True)
+    between = "mean time\nbetween\nfailures"
+    for heading in ("fewest\nlost frames", "loss", "per\nelection", "worst\norder", between):
+        table.add_column(heading, justify="right", no_wrap=True)
+    for outcome, found in result.outcomes.items():
+        first, *others = [row for row in rows if row.outcome == outcome]
+        if result.scope.is_complete and found.distinct.example is None:
+            loss = "any" if len(losses) > 1 else loss_label(first.loss)
+            table.add_row(outcome.value, str(first.fewest_lost), loss, "0", "0", "-")
+        else:
+            table.add_row(outcome.value, str(first.fewest_lost), *_risk_cells(first))
+            for row in others:
+                table.add_row("", "", *_risk_cells(row))
+        if needs_tie(found):
+            table.add_row("  with a tie", str(first.fewest_lost_if_tied), "", "-", "-", "-")
+    return table
+
+
+def _risk_cells(row: ExactRow) -> tuple[str, ...]:
+    mean = _interval(row.probability_min, row.probability)
+    between = "-" if row.mtbf_s is None else _time(row.mtbf_s)
+    if row.mtbf_s is not None and mean.startswith(("≤", "≥")):
+        between = f"≥ {between}"
+    return loss_label(row.loss), mean, _interval(row.worst_order_min, row.worst_order), between
+
+
+def _interval(low: float, high: float) -> str:
+    """Format bounds as one number if that shows no difference, and else on a line each."""
+    lower, upper = _probability(low), _probability(high)
+    if lower == upper:
+        return upper
+    return f"≥ {lower}\n≤ {upper}" if low else f"≤ {upper}"
+
+
+def _probability(value: float) -> str:
+    if value in (0.0, 1.0):
+        return f"{value:.0f}"
+    return f"{value:#.3g}" if value >= PLAIN_FROM else _with_exponent(value, 2)
+
+
+def _with_exponent(value: float, decimals: int) -> str:
+    mantissa, exponent = f"{value:.{decimals}e}".split("e")
+    return f"{mantissa}e{int(exponent)}"
+
+
+def _time(time_s: float) -> str:
+    """Format a time with two digits, in the largest unit of which it has at least two."""
+    units = ((unit, time_s / size) for unit, size in TIME_UNITS_S.items() if time_s >= 2 * size)
+    unit, value = next(units, ("s", time_s))
+    rounded = float(f"{value:.2g}")
+    return f"{rounded:,g} {unit}" if rounded < 1e4 else f"{_with_exponent(value, 0)} {unit}"  # noqa: PLR2004
+
+
+def _count(number: int) -> str:
+    """Format a count, which can be too large for a float."""
+    if number < PLAIN_COUNT_MAX:
+        return f"{number:,}"
+    exponent = floor(log10(number))
+    return f"{number / 10**exponent:.1f}e{exponent}"
+
+
+def _extent(result: ExactResult) -> str:
+    """State which patterns were tried."""
+    scope = result.scope
+    frames = f"{'up to ' * scope.frames_vary}{scope.frames:,} frames"
+    patterns = "" if scope.frames_vary else f" {_count(scope.patterns // scope.orders)}"
+    orders = f"for each of {scope.orders} orders of urgency and with all urgencies equal"
+    if scope.is_complete:
+        return f"All{patterns} patterns of {frames} were tried, {orders}."
+    return (
+        f"This search is limited, because the case is too large for a complete one. Only the"
+        f"{patterns} patterns that lose up to {scope.lost_max} of {frames} were tried, {orders}."
+        " The upper bounds count every other pattern as a failure."
+    )
+
+
+def _pattern(
+    result: ExactResult, outcome: Outcome, scenario: Counterexample | None
+) -> Iterator[str]:
+    example = smallest_example(result.outcomes[outcome]) if scenario is None else scenario.example
+    if example is None:
+        return
+    case, names = result.case, board_names(result.case)
+    yield f"\nSmallest pattern with {outcome}:"
+    lines = [*pattern_lines(case, example), *["no frame is lost"] * (not example.lost)]
+    lines.append(f"enabled: {', '.join(names[n] for n in winners(case, example)) or 'no board'}")
+    if scenario is not None and scenario.obstacle:
+        lines.append(f"no scenario is written, because {scenario.obstacle}")
+    elif scenario is not None:
+        lines.append(f"scenario: {scenario.name}")
+    yield from (_wrapped(line, indent="  ") for line in lines)
+
+
+def _scope(results: Sequence[ExactResult]) -> Iterator[str]:
+    """Explain the columns, and state what the results cover and assume."""
+    periods = sorted({period_s(result.case) for result in results})
+    period = f"{1e3 * periods[0]:g} ms" + ", or R + 1 ticks if that is longer" * (len(periods) > 1)
+    yield "per election: probability if all orders of urgency are equally likely."
+    yield "worst order: the same for the order that fails most often. Ties have none."
+    yield f"mean time between failures: at an election period of {period}."
+    if (burst_ms := next(rows_of(results[0])).burst_ms) is None:
+        yield "Losses are independent. Bursts can be far worse; try --burst 30ms."
+    else:
+        yield f"Each direction of each link loses frames in bursts of {burst_ms:g} ms on average."
+    yield ""
+    values = max((result.scope.urgencies for result in results), key=len)
+    yield (
+        f"The search covers the first election, with urgencies from {values[0]:g} to"
+        f" {values[-1]:g}. It holds for other values and later elections if a rule only compares"
+        " urgencies and keeps nothing between elections. It assumes a deterministic rule whose"
+        " state is in its instance, and boards that share a clock. Frames arrive on time or are"
+        " lost, and no board restarts."
+    )
+
+
+def _wrapped(text: str, indent: str = "") -> str:
+    return fill(
+        text, COLUMNS, initial_indent=indent, subsequent_indent=2 * indent, break_on_hyphens=False
+    )
