@@ -12,6 +12,7 @@ from decmesh.launch.folders import new_folder
 from decmesh.progress import progress, spinner
 from decmesh.studies.consensus.arc_file import GraphInterpretation
 from decmesh.studies.consensus.exact.counterexample import counterexamples, write_scenarios
+from decmesh.studies.consensus.exact.custom_board import RuleRejectedError
 from decmesh.studies.consensus.exact.measurement import ExactPlan, plan_of, search_case
 from decmesh.studies.consensus.exact.results import ExactResult
 from decmesh.studies.consensus.exact.rows import rows_of, write_csv
@@ -62,21 +63,25 @@ def measure_exactly(
 
 
 def _search(plan: ExactPlan) -> Searches:
-    """A rule that fails or is rejected in one case has no results, which could be false proofs."""
-    results, stopped = [], False
+    """A rule that is rejected in one case keeps no results, because they could be false proofs."""
+    results, rejected, stopped = [], set[ProtocolChoice](), False
     errors: dict[ProtocolChoice, FailedError] = {}
     with progress("exact search", len(plan.cases)) as advance:
         for number, case in enumerate(plan.cases, 1):
+            protocol = case.variant.protocol
             try:
-                if case.variant.protocol not in errors:
+                if protocol not in rejected:
                     results.append(search_case(plan, case, advance))
+                advance(max(number - advance.done, 0.0))
             except FailedError as error:
-                errors[case.variant.protocol] = error
+                if isinstance(error.__cause__, RuleRejectedError):
+                    rejected.add(protocol)
+                    errors[protocol] = error
+                errors.setdefault(protocol, error)
             except StoppedError:
                 stopped = True
                 break
-            advance(max(number - advance.done, 0.0))
-    valid = [result for result in results if result.case.variant.protocol not in errors]
+    valid = [result for result in results if result.case.variant.protocol not in rejected]
     return Searches(valid, list(errors.values()), stopped)
 
 

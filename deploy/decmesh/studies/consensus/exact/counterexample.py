@@ -1,6 +1,6 @@
 """A failing pattern on a line of three boards, as a scenario that extends `paper`.
 
-1. The body starts upright, so the reference of a board is its urgency in the first election.
+1. The body starts straight, and the references set the urgencies of the first election.
 2. A cut in tick r loses the frame that round r consumes, although that was sent in tick r - 1
    (S14).
 3. Only one command acts per tick (S15), and a rule can behave differently on a robot. A scenario
@@ -46,8 +46,13 @@ REQUIREMENTS = {
 }
 TICKS_PER_S, PERIOD_TICKS = 1000, 100
 """The tick and the election period of `paper`."""
-DEGREES_PER_URGENCY = (10.0, degrees(1.0))
-"""Small references keep the robot standing. A rule with thresholds needs the searched values."""
+STARTS = ((1.0, 10.0), (0.0, 10.0), (0.0, degrees(1.0)))
+"""The lean of the body and the error per unit of urgency, in degrees, in the order of preference.
+
+Without a lean, the robot can rest exactly, and `test` then notes that the cuts had no effect. Ties
+are exact only without one. Small errors keep the robot standing, but a rule with thresholds needs
+the searched values.
+"""
 _ONE_COMMAND = "its losses need several commands in one tick"
 _DIFFERS = "the election ends differently on the robot"
 
@@ -105,9 +110,10 @@ def _first_reproduced(
     for example in examples:
         if (cuts := _cuts(example, case.rounds)) is None:
             continue
-        for scale in DEGREES_PER_URGENCY:
-            references_deg = [round(scale * urgency, 12) for urgency in example.urgencies]
-            text = _scenario_text(case, outcome, references_deg, cuts)
+        for lean_deg, scale_deg in STARTS:
+            if lean_deg and len(set(example.urgencies)) == 1:
+                continue
+            text = _scenario_text(case, outcome, _boards(example, lean_deg, scale_deg), cuts)
             if (problem := _problem(case, outcome, example, text)) is None:
                 return Counterexample(case, outcome, example, name, text, None)
             obstacle = problem
@@ -148,8 +154,19 @@ def _outages(example: Example) -> Iterator[Cut]:
             yield cut._replace(one_way=False)
 
 
+def _boards(example: Example, lean_deg: float, scale_deg: float) -> dict[str, Any]:
+    """Return the board tables. The knee controls its joint angle, which a lean does not change."""
+    return {
+        joint: {
+            "initial_deg": lean_deg * (joint == "ankle"),
+            "reference_deg": round(lean_deg * (joint != "knee") - scale_deg * urgency, 12),
+        }
+        for joint, urgency in zip(JOINTS, example.urgencies, strict=True)
+    }
+
+
 def _scenario_text(
-    case: ConsensusCase, outcome: Outcome, references_deg: Sequence[float], cuts: Sequence[Cut]
+    case: ConsensusCase, outcome: Outcome, boards: dict[str, Any], cuts: Sequence[Cut]
 ) -> str:
     protocol = case.variant.protocol
     period_ticks = max(PERIOD_TICKS, 2 * case.rounds)
@@ -165,10 +182,7 @@ def _scenario_text(
         "require": [REQUIREMENTS[outcome]],
         "run": {"duration_s": period_ticks / TICKS_PER_S, "seed": case.seed},
         "election": election,
-        "board": {
-            joint: {"initial_deg": 0.0, "reference_deg": reference_deg}
-            for joint, reference_deg in zip(JOINTS, references_deg, strict=True)
-        },
+        "board": boards,
     }
     events = [
         {

@@ -96,7 +96,8 @@ def _burst_ticks(request: ConsensusRequest, loss: float) -> float | None:
     burst_ns = round(duration_ns(request.burst, "--burst"))
     if not tick_ns <= burst_ns <= BURST_NS_MAX:
         raise ValueError(
-            f"--burst {burst_ns / 1e6:g}ms is out of range; use one tick ({tick_ns / 1e6:g}ms) to 1h"
+            f"--burst {burst_ns / 1e6:g}ms is out of range; use one tick ({tick_ns / 1e6:g}ms) to"
+            " one hour"
         )
     # A pause between two bursts lasts for at least one tick.
     if burst_ns < (least_ns := round(tick_ns * loss / (1.0 - loss))):

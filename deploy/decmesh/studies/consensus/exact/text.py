@@ -7,6 +7,7 @@ from textwrap import fill
 
 from rich.table import Table
 
+from decmesh.progress import PlainConsole
 from decmesh.studies.consensus.exact.counterexample import Counterexample
 from decmesh.studies.consensus.exact.examples import (
     board_names,
@@ -24,7 +25,7 @@ from protocol.process.shell import quote_path
 COLUMNS = 80
 PLAIN_FROM = 0.01
 """Smaller probabilities are written with an exponent."""
-PLAIN_COUNT_MAX = 10**9
+PLAIN_COUNT_MAX, PLAIN_TIME_MAX = 10**12, 10**4
 YEAR_S = 365.25 * 86_400
 TIME_UNITS_S = {"years": YEAR_S, "days": 86_400.0, "h": 3600.0, "min": 60.0}
 
@@ -44,7 +45,8 @@ def exact_report(
         yield _wrapped(paragraph)
     if written := [scenario for scenario in scenarios if scenario.text]:
         path = quote_path(folder / written[0].name)
-        yield f"\nTo see a failure on the robot, run its scenario:\n  decmesh test {path}"
+        yield "\nTo reproduce a failure on the robot, and to draw it:"
+        yield f"  decmesh test {path}\n  decmesh run {path} --twin --report"
     yield ""
 
 
@@ -68,6 +70,8 @@ def _table(result: ExactResult) -> Table:
                 table.add_row("", "", *_risk_cells(row))
         if needs_tie(found):
             table.add_row("  with a tie", str(first.fewest_lost_if_tied), "", "-", "-", "-")
+    if PlainConsole(width=2 * COLUMNS).measure(table).maximum > COLUMNS:
+        table.columns[1].width, table.columns[1].no_wrap = len("lost frames"), False
     return table
 
 
@@ -103,7 +107,9 @@ def _time(time_s: float) -> str:
     units = ((unit, time_s / size) for unit, size in TIME_UNITS_S.items() if time_s >= 2 * size)
     unit, value = next(units, ("s", time_s))
     rounded = float(f"{value:.2g}")
-    return f"{rounded:,g} {unit}" if rounded < 1e4 else f"{_with_exponent(value, 0)} {unit}"  # noqa: PLR2004
+    return (
+        f"{rounded:,g} {unit}" if rounded < PLAIN_TIME_MAX else f"{_with_exponent(value, 1)} {unit}"
+    )
 
 
 def _count(number: int) -> str:
@@ -151,7 +157,7 @@ def _scope(results: Sequence[ExactResult]) -> Iterator[str]:
     periods = sorted({period_s(result.case) for result in results})
     period = f"{1e3 * periods[0]:g} ms" + ", or R + 1 ticks if that is longer" * (len(periods) > 1)
     yield "per election: probability if all orders of urgency are equally likely."
-    yield "worst order: the same for the order that fails most often. Ties have none."
+    yield "worst order: the same for the order that fails most often."
     yield f"mean time between failures: at an election period of {period}."
     if (burst_ms := next(rows_of(results[0])).burst_ms) is None:
         yield "Losses are independent. Bursts can be far worse; try --burst 30ms."
