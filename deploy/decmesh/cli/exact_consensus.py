@@ -11,7 +11,11 @@ from decmesh.failure import FailedError
 from decmesh.launch.folders import new_folder
 from decmesh.progress import progress, spinner
 from decmesh.studies.consensus.arc_file import GraphInterpretation
-from decmesh.studies.consensus.exact.counterexample import counterexamples, write_scenarios
+from decmesh.studies.consensus.exact.counterexample import (
+    Counterexample,
+    counterexamples,
+    write_scenarios,
+)
 from decmesh.studies.consensus.exact.custom_board import RuleRejectedError
 from decmesh.studies.consensus.exact.measurement import ExactPlan, plan_of, search_case
 from decmesh.studies.consensus.exact.results import ExactResult
@@ -29,6 +33,7 @@ class Searches(NamedTuple):
     """The finished searches, and the reasons why others are missing."""
 
     results: list[ExactResult]
+    scenarios: list[Counterexample]
     errors: list[FailedError]
     stopped: bool
 
@@ -82,16 +87,19 @@ def _search(plan: ExactPlan) -> Searches:
                 stopped = True
                 break
     valid = [result for result in results if result.case.variant.protocol not in rejected]
-    return Searches(valid, list(errors.values()), stopped)
+    try:
+        with spinner("running the failing patterns on the robot"):
+            scenarios = [] if stopped else counterexamples(valid)
+    except StoppedError:
+        scenarios, stopped = [], True
+    return Searches(valid, scenarios, list(errors.values()), stopped)
 
 
 def _print_results(
     searches: Searches, graph_files: Sequence[GraphInterpretation], folder: Path, *, as_json: bool
 ) -> None:
-    results, errors, stopped = searches
+    results, scenarios, errors, stopped = searches
     rows = [row for result in results for row in rows_of(result)]
-    with spinner("running the failing patterns on the robot"):
-        scenarios = [] if stopped else counterexamples(results)
 
     def write() -> list[Path]:
         from decmesh.studies.consensus.exact.figure import exact_figure
