@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from math import floor, log10
 from pathlib import Path
-from textwrap import fill
+from textwrap import wrap
 
 from rich.table import Table
 
@@ -23,6 +23,7 @@ from decmesh.studies.tables import titled_table
 from protocol.process.shell import quote_path
 
 COLUMNS = 80
+NO_BREAK = "\N{NO-BREAK SPACE}"
 PLAIN_FROM = 0.01
 """Smaller probabilities are written with an exponent."""
 PLAIN_COUNT_MAX, PLAIN_TIME_MAX = 10**12, 10**4
@@ -143,7 +144,8 @@ def _pattern(
         return
     case, names = result.case, board_names(result.case)
     yield f"\nSmallest pattern with {outcome}:"
-    lines = [*pattern_lines(case, example), *["no frame is lost"] * (not example.lost)]
+    lines = [_joined_items(line) for line in pattern_lines(case, example)]
+    lines += ["no frame is lost"] * (not example.lost)
     lines.append(f"enabled: {', '.join(names[n] for n in winners(case, example)) or 'no board'}")
     if scenario is not None and scenario.obstacle:
         lines.append(f"no scenario is written, because {scenario.obstacle}")
@@ -174,7 +176,11 @@ def _scope(results: Sequence[ExactResult]) -> Iterator[str]:
     )
 
 
+def _joined_items(line: str) -> str:
+    """Let a list wrap only after its commas."""
+    return ", ".join(item.replace(" ", NO_BREAK) for item in line.split(", "))
+
+
 def _wrapped(text: str, indent: str = "") -> str:
-    return fill(
-        text, COLUMNS, initial_indent=indent, subsequent_indent=2 * indent, break_on_hyphens=False
-    )
+    lines = wrap(text, COLUMNS, initial_indent=indent, subsequent_indent=2 * indent)
+    return "\n".join(lines).replace(NO_BREAK, " ")
