@@ -49,7 +49,7 @@ INK, PALE = "0.25", "0.8"
 SEGMENT_COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9")
 """The Okabe-Ito palette, which is distinguishable with all common colour vision deficiencies."""
 MARKERS = "osD^vP"
-MARKER_SIZE_MIN, MARKER_STEP, MARKER_RANGE = 2.6, 1.5, 5.0
+MARKER_SIZE_MIN, MARKER_STEP, MARKER_RANGE = 3.0, 1.4, 5.0
 SEGMENT_STYLES = ("-", (0, (4, 1.2)), (0, (6, 1, 1.2, 1)), (0, (1, 1)), (0, (8, 2)), (0, (2, 1)))
 TIME_COLOURS = ListedColormap(mpl.colormaps["viridis_r"](np.linspace(0.12, 1.0, 256)))
 
@@ -67,6 +67,20 @@ def nested_marker_size(order: int, count: int) -> float:
     """Return a size in points that shrinks with `order`, so that no marker hides an earlier one."""
     step = min(MARKER_STEP, MARKER_RANGE / count)
     return MARKER_SIZE_MIN + step * (count - 1 - order)
+
+
+def nested_style(order: int, count: int) -> dict[str, Any]:
+    """Return the style of one of `count` lines, whose points stay visible where they coincide.
+
+    When the colours repeat, they get other markers.
+    """
+    return series_style(order) | {
+        "marker": MARKERS[(order + order // len(MARKERS)) % len(MARKERS)],
+        "markersize": nested_marker_size(order, count),
+        "markerfacecolor": "none",
+        "markeredgewidth": 0.7,
+        "linewidth": 0.9,
+    }
 
 
 class Motion(NamedTuple):

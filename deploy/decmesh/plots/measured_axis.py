@@ -14,7 +14,7 @@ LINEAR_GAP_MIN = 0.08
 """An axis is linear if its closest values are at least this fraction of its length apart."""
 MARGIN = 0.07
 """The space at each end, as a fraction of the distance between the outer values."""
-LABEL_GAP_IN, SPARSE_GAP_IN = 0.035, 0.1
+LABEL_GAP_IN, SPARSE_GAP_IN = 0.03, 0.1
 """The least space between labels if all values have one, and if only some have."""
 
 
@@ -50,9 +50,9 @@ def measured_axis(
 
 
 def _is_crowded(ticks: Sequence[float], positive: Sequence[float]) -> bool:
-    """Return whether values are close on a linear scale, and less so on a logarithmic one."""
-    linear, log = (np.diff(places).min() / np.ptp(places) for places in (ticks, np.log(positive)))
-    return bool(linear < min(LINEAR_GAP_MIN, log))
+    """Return whether values are close on a linear scale, and more even on a logarithmic one."""
+    linear, log = (np.diff(places) / np.ptp(places) for places in (ticks, np.log(positive)))
+    return bool(linear.min() < LINEAR_GAP_MIN and linear.std() > log.std())
 
 
 def _labelled(places_in: dict[float, float], label: Callable[[float], str]) -> list[float]:

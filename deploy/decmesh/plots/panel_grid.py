@@ -4,14 +4,12 @@ The layout is computed in inches from the texts, so the panels have their final 
 """
 
 from collections.abc import Mapping, Sequence
-from typing import Any
 
 from matplotlib import rcParams
 from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-from decmesh.plots.drawing import MARKERS, nested_marker_size, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.plots.text_size import legend_columns, legend_rows, width_in, wrapped
@@ -29,6 +27,8 @@ def panel_grid(
     labels: Sequence[str],
     legend: Mapping[str, Artist],
     notes: Sequence[str],
+    *,
+    row_in: float = ROW_IN,
 ) -> tuple[Figure, list[list[Axes]]]:
     """Return a figure and its columns of panels, with a title per column and a label per row.
 
@@ -48,7 +48,7 @@ def panel_grid(
     lines_above = legend_rows(list(legend), columns) + max(h.count("\n") + 1 for h in headings)
     above_in = LINE_IN * lines_above + 3 * PAD_IN
     below_in = AXIS_IN + LINE_IN * len(note.splitlines())
-    row_in = max(ROW_IN, ROWS_IN_MIN / len(labels))
+    row_in = max(row_in, ROWS_IN_MIN / len(labels))
     height_in = above_in + (row_in + ROW_GAP_IN) * len(labels) - ROW_GAP_IN + below_in
 
     figure = Figure(figsize=(figure_in, height_in), dpi=DOTS_PER_INCH)
@@ -81,17 +81,3 @@ def panel_grid(
     )
     figure.text(left, PAD_IN / height_in, note, va="bottom")
     return figure, panels.T.tolist()
-
-
-def nested_style(order: int, count: int) -> dict[str, Any]:
-    """Return the style of one of `count` lines, whose points stay visible where they coincide.
-
-    When the colours repeat, they get other markers.
-    """
-    return series_style(order) | {
-        "marker": MARKERS[(order + order // len(MARKERS)) % len(MARKERS)],
-        "markersize": nested_marker_size(order, count),
-        "markerfacecolor": "none",
-        "markeredgewidth": 0.7,
-        "linewidth": 0.9,
-    }

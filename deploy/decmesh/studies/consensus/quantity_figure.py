@@ -12,11 +12,12 @@ from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
-from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullLocator, PercentFormatter
+from matplotlib.markers import CARETUP
+from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullLocator
 
-from decmesh.plots.drawing import INK, PALE
+from decmesh.plots.drawing import INK, PALE, nested_style
 from decmesh.plots.measured_axis import measured_axis
-from decmesh.plots.panel_grid import nested_style, panel_grid
+from decmesh.plots.panel_grid import panel_grid
 from decmesh.studies.consensus.graphs import GRAPHS
 from decmesh.studies.consensus.run import ConsensusRow, Quantiles, observed_beyond_r
 from decmesh.studies.labels import loss_label
@@ -24,6 +25,8 @@ from decmesh.studies.labels import loss_label
 LOG_RATIO, DECADES_RATIO = 5.0, 300.0
 """The ratios of largest to smallest value above which an axis is logarithmic, and above which
 it has ticks only at powers of ten."""
+DENSE_POINTS = 60
+"""With more points than this across the figure, markers have half their size."""
 DIAMETER: dict[str, Any] = {
     "color": PALE,
     "linewidth": 3.0,
@@ -32,8 +35,13 @@ DIAMETER: dict[str, Any] = {
     "markeredgewidth": 3.0,
     "zorder": 0,
 }
-UNBOUNDED: dict[str, Any] = {"marker": 10, "linestyle": "none", "clip_on": False}
+UNBOUNDED: dict[str, Any] = {
+    "marker": CARETUP,
+    "linestyle": "none",
+    "clip_on": False,
+}
 """A caret, on the upper edge of a panel, for a percentile that was never reached."""
+CARET_GROWTH = 3.0
 
 
 class Setting(NamedTuple):
@@ -50,9 +58,9 @@ class Setting(NamedTuple):
         return self.text.format(self.tick(self.value(row)))
 
 
-BOARDS = Setting("Boards", lambda row: row.boards, "{:,.0f}".format, "{} boards")
+BOARDS = Setting("Boards", lambda row: row.boards, "{:.0f}".format, "{} boards")
 LOSS = Setting("Packet loss", lambda row: row.loss, loss_label, "{} loss")
-ROUNDS = Setting("Rounds per election, R", lambda row: row.rounds, "{:,.0f}".format, "R = {}")
+ROUNDS = Setting("Rounds per election, R", lambda row: row.rounds, "{:.0f}".format, "R = {}")
 
 
 class Layout(NamedTuple):
@@ -124,6 +132,9 @@ def quantity_figure(
         column.setdefault(_text(layout.line, row), []).append(row)
     lines = list(dict.fromkeys(_text(layout.line, row) for row in rows))
     styles = {line: nested_style(order, len(lines)) for order, line in enumerate(lines)}
+    if len(series) * len(set(map(layout.x.value, rows))) > DENSE_POINTS:
+        for line_style in styles.values():
+            line_style.update(markersize=line_style["markersize"] / 2, markeredgewidth=0.5)
     figure, columns = panel_grid(
         list(series),
         [quantity.label for quantity in quantities],
@@ -140,6 +151,7 @@ def quantity_figure(
                     axes.plot(xs, [row.diameter for row in points], **DIAMETER)
                 if unbounded := [layout.x.value(r) for r in points if _is_unbounded(quantity, r)]:
                     top = {"transform": axes.get_xaxis_transform(), **styles[line], **UNBOUNDED}
+                    top["markersize"] = styles[line]["markersize"] + CARET_GROWTH
                     axes.plot(unbounded, [1.0] * len(unbounded), **top)
         measured = [layout.x.value(row) for points in column.values() for row in points]
         measured_axis(panels[-1], measured, layout.x.tick)
@@ -226,7 +238,7 @@ def _scale_y(panels: Sequence[Axes], quantity: Quantity) -> None:
         high = high or 0.1
         axes.set_ylim(-0.07 * high, 1.07 * high)
         axes.yaxis.set_major_locator(MaxNLocator(5, steps=(1, 2, 5, 10)))
-        axes.yaxis.set_major_formatter(PercentFormatter(1.0))
+        axes.yaxis.set_major_formatter(FuncFormatter(lambda value, _place: f"{100 * value:g}%"))
         return
     if 0.0 < LOG_RATIO * low < high:
         axes.set_yscale("log")

@@ -15,10 +15,10 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 
-from decmesh.plots.drawing import INK, PALE
+from decmesh.plots.drawing import INK, PALE, nested_style
 from decmesh.plots.figures import STYLE
 from decmesh.plots.measured_axis import measured_axis
-from decmesh.plots.panel_grid import nested_style, panel_grid
+from decmesh.plots.panel_grid import panel_grid
 from decmesh.plots.text_size import wrapped
 from decmesh.studies.consensus.exact.rows import NEVER, ExactRow
 from decmesh.studies.consensus.graphs import GRAPHS
@@ -26,13 +26,23 @@ from decmesh.studies.figure_files import save_figure
 
 Key = TypeVar("Key")
 
-DECADE_TICKS_MAX = 5
+ROW_IN = 1.7
+DECADE_TICKS_MAX = 6
+DECADE_STEPS = (1, 2, 3, 5, 10, 20, 50, 100)
+"""The decades between labels. The last one suffices for the range of a float."""
 ZERO_GAP = 0.2
 """The distance of the level for zero below the smallest decade, as a fraction of all decades."""
 PLAIN_FROM = 0.01
 """Smaller probabilities are written with a power of ten."""
 SUPERSCRIPTS = str.maketrans("-0123456789", "⁻⁰¹²³⁴⁵⁶⁷⁸⁹")
-BOUND: dict[str, Any] = {"marker": "_", "linestyle": ":", "linewidth": 0.8}
+BOUND: dict[str, Any] = {"marker": "_", "linestyle": ":", "linewidth": 0.8, "zorder": 1.0}
+FINDING: dict[str, Any] = {
+    "ha": "right",
+    "va": "bottom",
+    "zorder": 1.5,
+    "bbox": {"facecolor": "white", "edgecolor": "none", "pad": 1.0},
+}
+"""Findings lie over the bars to lower bounds, and under the points."""
 
 
 def exact_figure(rows: Sequence[ExactRow], stem: Path) -> list[Path]:
@@ -50,12 +60,13 @@ def exact_drawing(rows: Sequence[ExactRow]) -> Figure:
     styles = {r: nested_style(order, len(round_counts)) for order, r in enumerate(round_counts)}
     keys = {f"R = {rounds:,}": line_style for rounds, line_style in styles.items()}
     if any(map(_is_interval, rows)):
-        keys["upper to lower bound"] = {"color": INK, "marker": "$⋮$", "linestyle": "none"}
+        keys["down to the lower bound"] = {**BOUND, "color": INK, "marker": ""}
     figure, columns = panel_grid(
         list(networks),
         [f"{outcome.capitalize()},\nprobability per election" for outcome in drawn],
         {label: Line2D([], [], **key) for label, key in keys.items()},
         _notes(rows, omitted=[outcome for outcome in outcomes if outcome not in drawn]),
+        row_in=ROW_IN,
     )
     zero_levels = [
         _scale_y(axes, outcomes[outcome]) for axes, outcome in zip(columns[0], drawn, strict=True)
@@ -108,12 +119,16 @@ def _scale_y(axes: Axes, rows: Sequence[ExactRow]) -> float:
     exponents = [log10(bound) for bound in bounds if bound > 0.0] or [0.0]
     top = min(ceil(max(exponents)), 0)
     decades = max(top - floor(min(exponents)), 1)
-    ticks = range(top, top - decades - 1, -ceil(decades / DECADE_TICKS_MAX))
+    step = next(step for step in DECADE_STEPS if decades <= step * DECADE_TICKS_MAX)
+    powers = range(top - decades, top + 1)
+    ticks = [power for power in powers if power % step == 0]
     labels: dict[float, str] = {tick: _power(tick) if tick else "1" for tick in ticks}
     zero = top - (1.0 + ZERO_GAP) * decades
     if 0.0 in bounds:
         labels[zero] = "0"
     axes.set_yticks(list(labels), list(labels.values()))
+    if step == 1:
+        axes.set_yticks([p + log10(m) for p in powers[:-1] for m in range(2, 10)], minor=True)
     axes.set_ylim(min(top - decades, *labels) - 0.07 * decades, top + 0.07 * decades)
     return zero
 
@@ -144,7 +159,7 @@ def _explain_zeros(axes: Axes, rows: Sequence[ExactRow]) -> None:
     size, available_in = rcParams["legend.fontsize"], 0.9 * axes.bbox.width / axes.figure.dpi
     text = "\n".join(wrapped(line, size, available_in) for line in lines)
     # Probabilities rise with the loss, so the lower right corner is usually empty.
-    axes.text(0.97, 0.13, text, transform=axes.transAxes, ha="right", va="bottom", size=size)
+    axes.text(0.97, 0.1, text, transform=axes.transAxes, size=size, **FINDING)
 
 
 def _finding(row: ExactRow) -> str:
@@ -155,7 +170,9 @@ def _finding(row: ExactRow) -> str:
         return ""
     if isinstance(row.fewest_lost_if_tied, int):
         return "found only with equal urgencies"
-    return f"not with up to {row.searched_losses} lost"
+    if row.fewest_lost == NEVER:
+        return "never with distinct urgencies"
+    return f"{row.fewest_lost} lost frame{'s' * (row.searched_losses != 1)}"
 
 
 def _label(probability: float) -> str:

@@ -1,0 +1,91 @@
+"""The figures of `measure consensus` show every row at its value, and every failure."""
+
+from itertools import product
+
+import pytest
+from matplotlib import style
+
+from decmesh.plots.drawing import MARKERS
+from decmesh.plots.figures import STYLE
+from decmesh.studies.consensus.case import Epoch
+from decmesh.studies.consensus.comparison_figure import comparison_drawing
+from decmesh.studies.consensus.figure import consensus_drawing
+from decmesh.studies.consensus.network import BatchResult, run_batch, split_into_batches
+from decmesh.studies.consensus.run import grid, quantiles_of, rows
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(autouse=True)
+def plot_style():
+    with style.context(["default", STYLE]):
+        yield
+
+
+def cases_of(boards, losses, round_counts):
+    options = {"graphs": ["line"], "boards": boards, "losses": losses, "epochs": 20, "seed": 1}
+    return [case for rounds in round_counts for case in grid(rounds=rounds, **options)]
+
+
+def measured(*settings):
+    cases = cases_of(*settings)
+    return list(rows(cases, map(run_batch, split_into_batches(cases))))
+
+
+def panels(figure, label):
+    """Return the row of panels with a label."""
+    (first,) = [axes for axes in figure.axes if label in axes.get_ylabel()]
+    return first.get_shared_y_axes().get_siblings(first)
+
+
+def points(figure, label):
+    lines = [line for axes in panels(figure, label) for line in axes.lines]
+    marked = [line for line in lines if line.get_marker() in list(MARKERS)]
+    return sorted(tuple(point) for line in marked for point in line.get_xydata().tolist())
+
+
+def legend(figure):
+    return [text.get_text() for text in figure.legends[0].get_texts()]
+
+
+@pytest.mark.parametrize("draw", [consensus_drawing, comparison_drawing])
+@pytest.mark.parametrize(
+    ("settings", "x"),
+    [
+        ((range(3, 13), [0.0, 0.1, 0.3], [None]), "boards"),
+        (([4], [0.0, 1e-4, 0.3], [3, 5]), "loss"),
+        (([4], [0.1, 0.3], [2, 3, 5]), "rounds"),
+    ],
+)
+def test_each_row_is_a_point_at_its_value(draw, settings, x):
+    found = measured(*settings)
+    figure = draw(found)
+    several = sorted((getattr(row, x), row.enabled_2_or_more / row.epochs) for row in found)
+    assert points(figure, "Several") == several
+    latency = sorted((getattr(row, x), row.latency_ms.p50) for row in found)
+    assert points(figure, "latency") == latency
+
+
+def test_rows_that_differ_only_in_r_have_lines_of_their_own():
+    figure = consensus_drawing(measured([3, 4, 5], [0.0, 0.1, 0.3], [2, 4, 8]))
+    expected = [f"{loss}% loss, R = {r}" for loss, r in product((0, 10, 30), (2, 4, 8))]
+    assert legend(figure)[:9] == expected
+    handles = figure.legends[0].legend_handles[:9]
+    assert len({(handle.get_marker(), handle.get_color()) for handle in handles}) == 9
+
+
+def test_wall_clock_latency_has_a_panel_beside_the_simulated_one():
+    found = [row._replace(wall_ms=quantiles_of([7.5])) for row in measured([3, 4], [0.0], [None])]
+    figure = consensus_drawing(found)
+    assert points(figure, "wall-clock") == [(3, 7.5), (4, 7.5)]
+    assert points(figure, "simulated") == [(row.boards, row.latency_ms.p50) for row in found]
+
+
+def test_elections_without_agreement_or_winner_are_shown():
+    (case,) = cases_of([3], [0.3], [None])
+    epochs = [Epoch(0, None, 2), Epoch(1, 2, 0), Epoch(2, 2, 0), Epoch(3, 2, 1)]
+    figure = consensus_drawing(list(rows([case], [BatchResult(case, epochs)])))
+    assert points(figure, "Never agreed") == [(3, 0.25)]
+    assert points(figure, "No winner") == [(3, 0.5)]
+    assert "p99 never reached" in legend(figure)
+    assert "3 of 4 elections agreed" in figure.texts[0].get_text()
