@@ -86,7 +86,8 @@ def cases_of(
     )
     beyond_r = not (is_comparison or request.exact)
     by_network: dict[object, list[ConsensusCase]] = {}
-    for given in request.rounds or [None]:
+    round_counts: Sequence[int | None] = request.rounds or (None,)
+    for given in round_counts:
         cases = networks(
             boards=request.boards or defaults.boards,
             losses=request.losses or defaults.losses,

@@ -54,7 +54,7 @@ def exact_report(
 def _table(result: ExactResult) -> Table:
     case, rows = result.case, list(rows_of(result))
     losses = list(dict.fromkeys(row.loss for row in rows))
-    title = f"{case.network} of {case.boards} boards, {rows[0].protocol}, R = {case.rounds}"
+    title = f"{case.network}, {case.boards} boards, {rows[0].protocol}, R = {case.rounds}"
     table = titled_table(title)
     table.add_column("outcome", no_wrap=True)
     between = "mean time\nbetween\nfailures"
@@ -72,7 +72,7 @@ def _table(result: ExactResult) -> Table:
         if needs_tie(found):
             table.add_row("  with a tie", str(first.fewest_lost_if_tied), "", "-", "-", "-")
     if PlainConsole(width=2 * COLUMNS).measure(table).maximum > COLUMNS:
-        table.columns[1].width, table.columns[1].no_wrap = len("lost frames"), False
+        table.columns[-1].width, table.columns[-1].no_wrap = len("≥ 1.0e100"), False
     return table
 
 
