@@ -30,6 +30,12 @@ from decmesh.tabular.csv_file import write_csv_records
 from protocol.process.stop_signals import StoppedError
 
 Name = str | PathLike[str]
+CHOICES = {
+    "frame": (None, "full", "compact"),
+    "edges": (None, "directed", "undirected"),
+    "third_column": (None, "rounds", "weight"),
+    "channel": ("wires", "superposition"),
+}
 
 
 def measure_consensus(
@@ -57,34 +63,20 @@ def measure_consensus(
     out: Name | None = None,
     scheduler: str | None = None,
 ) -> Table:
-    """Run `decmesh measure consensus` in-process, and return the rows of its `consensus.csv`.
+    """Run `decmesh measure consensus` in-process, and return the rows of its CSV file.
 
-        table = decmesh.measure_consensus(boards=[3, 10], graph="line", loss=[0, 0.2])
-
-    The arguments are the command's options, with the same defaults. Those with several values take
-    a list, and every combination is a row. If a custom protocol fails, its row has the error in
-    `failure`. No files are kept without `out`. Raises `FailedError` if an argument is invalid.
-
-    With `exact`, the rows are those of `exact.csv`, one for each outcome too. `never` is true only
-    if a complete search found no such failure. A rule that fails, or that cannot be searched,
-    raises `FailedError`.
-
-        table = decmesh.measure_consensus(exact=True, boards=3, protocol="quorum")
-        assert all(row["never"] for row in table if row["outcome"] == "several winners")
+    The arguments are the command's options. Those with several values take a list, and every
+    combination is a row. If a custom protocol fails, its row has the error in `failure`. No files
+    are kept without `out`. Raises `FailedError` if an argument is invalid. With `exact`, it also
+    raises that for a failing or unverifiable rule, and the column `never` is true for a proof.
     """
     notes: list[str] = []
     with naming_arguments():
-        one_of("frame", frame, None, "full", "compact")
-        one_of("edges", edges, None, "directed", "undirected")
-        one_of("third_column", third_column, None, "rounds", "weight")
-        one_of("channel", channel, "wires", "superposition")
-        one_of("exact", exact, False, True)
+        _check_choices(frame=frame, edges=edges, third_column=third_column, channel=channel)
         request = ConsensusRequest(
             boards=None if boards is None else _counts("boards", boards, least=2),
             graphs=None if graph is None else _graphs(graph),
-            losses=None
-            if loss is None
-            else [_number("loss", value) for value in _items("loss", loss)],
+            losses=None if loss is None else [_number("loss", q) for q in _items("loss", loss)],
             epochs=None if epochs is None else whole_number("epochs", epochs),
             rounds=None if rounds is None else _counts("rounds", rounds, least=1),
             seed=whole_number("seed", seed, least=0),
@@ -144,6 +136,7 @@ def _measure_exactly(
     workers: int | None,
     notes: list[str],
 ) -> Table:
+    one_of("exact", request.exact, False, True)
     try:
         plan = measurement.plan_of(request, scheduler, workers)
     except ValueError as error:
@@ -163,6 +156,11 @@ def _measure_exactly(
                 if example.obstacle:
                     log_note(f"{example.name} is not written, because {example.obstacle}")
     return Table(row._asdict() for row in found)
+
+
+def _check_choices(**arguments: object) -> None:
+    for name, value in arguments.items():
+        one_of(name, value, *CHOICES[name])
 
 
 def _items(name: str, values: Any) -> list[Any]:

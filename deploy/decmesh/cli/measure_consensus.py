@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from decmesh.studies.consensus.arc_file import GraphInterpretation
     from decmesh.studies.consensus.case import ConsensusCase
     from decmesh.studies.consensus.network import BatchResult
+    from decmesh.studies.consensus.request import ConsensusRequest
 
 NAME = "measure-consensus"
 BoardsOption = Annotated[
@@ -193,8 +194,7 @@ def consensus(
     """
     from decmesh.studies.consensus.arc_file import GraphFileOptions
     from decmesh.studies.consensus.graph_choice import split_graphs
-    from decmesh.studies.consensus.request import ConsensusRequest, cases_of
-    from decmesh.studies.consensus.variants import delay_notes
+    from decmesh.studies.consensus.request import ConsensusRequest
 
     graph_files: list[GraphInterpretation] = []
     request = ConsensusRequest(
@@ -208,27 +208,13 @@ def consensus(
         GraphFileOptions(edges, third_column, log, graph_files.append),
         *(exact, burst),
     )
+    measure = _measure
     if exact:
         from decmesh.cli.exact_consensus import measure_exactly
 
-        measure_exactly(
-            request,
-            graph_files,
-            out_folder,
-            scheduler,
-            workers,
-            processes=processes,
-            as_json=as_json,
-        )
-        return
-    try:
-        cases = cases_of(request, processes=processes, on_cluster=bool(scheduler))
-    except ValueError as error:
-        raise typer.BadParameter(str(error)) from error
-    for note in delay_notes(delay, tick):
-        log(note)
-    _measure(
-        cases, graph_files, out_folder, scheduler, workers, processes=processes, as_json=as_json
+        measure = measure_exactly
+    measure(
+        request, graph_files, out_folder, scheduler, workers, processes=processes, as_json=as_json
     )
 
 
@@ -242,7 +228,7 @@ def _counts(text: str, option: str) -> list[int]:
 
 
 def _measure(
-    cases: "Sequence[ConsensusCase]",
+    request: "ConsensusRequest",
     graph_files: "Sequence[GraphInterpretation]",
     out_folder: Path | None,
     scheduler: str | None,
@@ -251,15 +237,8 @@ def _measure(
     processes: bool,
     as_json: bool,
 ) -> None:
-    """Run all cases and print the results."""
-    from decmesh.studies.consensus.request import case_notes
-
-    if processes and scheduler:
-        raise typer.BadParameter("--processes cannot be combined with --scheduler")
-    if processes and workers:
-        raise typer.BadParameter("--processes cannot be combined with --workers")
-    for note in case_notes(cases):
-        log(note)
+    """Sample all cases and print the results."""
+    cases = _checked_cases(request, scheduler, workers, processes=processes)
     if processes:
         cases = _runnable_as_processes(cases)
         folder = new_folder(out_folder, NAME)
@@ -281,6 +260,28 @@ def _measure(
         for line in failures.values():
             log(line)
         raise typer.Exit(ExitCode.FAULTED)
+
+
+def _checked_cases(
+    request: "ConsensusRequest", scheduler: str | None, workers: int | None, *, processes: bool
+) -> "Sequence[ConsensusCase]":
+    """Return the cases to sample, and print the notes on them. Raises `typer.BadParameter`."""
+    from decmesh.studies.consensus.request import case_notes, cases_of
+    from decmesh.studies.consensus.variants import delay_notes
+
+    try:
+        cases = cases_of(request, processes=processes, on_cluster=bool(scheduler))
+    except ValueError as error:
+        raise typer.BadParameter(str(error)) from error
+    for note in delay_notes(request.delay, request.tick):
+        log(note)
+    if processes and scheduler:
+        raise typer.BadParameter("--processes cannot be combined with --scheduler")
+    if processes and workers:
+        raise typer.BadParameter("--processes cannot be combined with --workers")
+    for note in case_notes(cases):
+        log(note)
+    return cases
 
 
 def _runnable_as_processes(cases: "Sequence[ConsensusCase]") -> "list[ConsensusCase]":

@@ -9,7 +9,7 @@ from decmesh.studies.consensus import comparison, variants, wireless_cases
 from decmesh.studies.consensus.arc_file import GraphFileOptions
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.graph_choice import FAMILIES
-from decmesh.studies.consensus.run import grid
+from decmesh.studies.consensus.run import cases_on, networks_of
 from decmesh.studies.consensus.step_choice import unused_scenario_notes
 from decmesh.studies.consensus.variants import Variant
 from module_agent.firmware.config import ProgramSource
@@ -32,7 +32,7 @@ EXACT_DEFAULTS = Defaults((3, 4), ("line",), (1e-4, 0.01, 0.1))
 
 
 class ConsensusRequest(NamedTuple):
-    """The options of a measurement. Those that are text have the syntax of the command."""
+    """The options of a measurement. Text has the syntax of the command; None is the default."""
 
     boards: Sequence[int] | None
     graphs: Sequence[str] | None
@@ -65,7 +65,7 @@ def cases_of(
     if request.burst is not None and not request.exact:
         raise ValueError("--burst needs --exact; add it, or omit --burst")
     defaults = EXACT_DEFAULTS if request.exact else SAMPLING_DEFAULTS
-    graphs = request.graphs or defaults.graphs
+    graphs, boards = request.graphs or defaults.graphs, request.boards or defaults.boards
     chosen = _variants(request.protocol, request.bus, request.delay, request.frame, request.tick)
     if request.exact:
         _check_searchable(chosen)
@@ -78,23 +78,16 @@ def cases_of(
         _check_ideal(chosen, "--channel superposition")
         air = wireless_cases.wireless_channel(request.weakest, request.noise)
         ranges = wireless_cases.parse_ranges(request.ranges)
-        networks = partial(wireless_cases.wireless_grid, air, ranges)
+        grid = partial(wireless_cases.wireless_grid, air, ranges, boards=boards)
     else:
-        networks = partial(grid, graphs=graphs, files=request.files)
-    epochs = (
-        1 if request.exact else request.epochs or (PROTOCOL_EPOCHS if is_comparison else EPOCHS)
-    )
-    beyond_r = not (is_comparison or request.exact)
+        grid = partial(cases_on, networks_of(graphs, boards, request.seed, request.files))
+    default_epochs = PROTOCOL_EPOCHS if is_comparison else EPOCHS
+    epochs = 1 if request.exact else request.epochs or default_epochs
+    losses, beyond_r = request.losses or defaults.losses, not (is_comparison or request.exact)
     by_network: dict[object, list[ConsensusCase]] = {}
     round_counts: Sequence[int | None] = request.rounds or (None,)
     for given in round_counts:
-        cases = networks(
-            boards=request.boards or defaults.boards,
-            losses=request.losses or defaults.losses,
-            rounds=given,
-            epochs=epochs,
-            seed=request.seed,
-        )
+        cases = grid(losses=losses, rounds=given, epochs=epochs, seed=request.seed)
         for case in comparison.with_variants(cases, chosen, given, beyond_r=beyond_r):
             by_network.setdefault((case.topology, case.air), []).append(case)
     return [case for cases in by_network.values() for case in cases]

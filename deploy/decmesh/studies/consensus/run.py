@@ -111,7 +111,15 @@ def grid(
     seed: int,
     files: GraphFileOptions = INFERRED,
 ) -> list[ConsensusCase]:
-    """Return every case, with R equal to the diameter unless given. Raises ValueError.
+    """Return the `cases_on` the `networks_of` some graphs. Raises ValueError."""
+    networks = networks_of(graphs, boards, seed, files)
+    return cases_on(networks, losses=losses, rounds=rounds, epochs=epochs, seed=seed)
+
+
+def networks_of(
+    graphs: Sequence[str], boards: Sequence[int], seed: int, files: GraphFileOptions
+) -> list[Topology]:
+    """Return all networks, and read each file once. Raises ValueError.
 
     A graph is either a family name, which gives one network per size, or a graph file. Files that
     would share a name are named by their paths.
@@ -123,11 +131,19 @@ def grid(
     for graph, topologies in by_graph.items():
         if graph not in GRAPHS and names[topologies[0].name.lower()] > 1:
             topologies[0] = topologies[0]._replace(name=graph)
-    return [
-        _case(topology, loss, rounds, epochs, seed)
-        for topologies in by_graph.values()
-        for topology, loss in product(topologies, losses)
-    ]
+    return [topology for topologies in by_graph.values() for topology in topologies]
+
+
+def cases_on(
+    networks: Sequence[Topology],
+    *,
+    losses: Sequence[float],
+    rounds: int | None,
+    epochs: int,
+    seed: int,
+) -> list[ConsensusCase]:
+    """Return every case, with R equal to the diameter unless given. Raises ValueError."""
+    return [_case(each, loss, rounds, epochs, seed) for each, loss in product(networks, losses)]
 
 
 def rows(cases: Iterable[ConsensusCase], results: Iterable[BatchResult]) -> Iterator[ConsensusRow]:

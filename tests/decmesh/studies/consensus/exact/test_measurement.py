@@ -121,6 +121,7 @@ def test_the_command_and_the_function_give_the_same_rows(folder):
         exact=True, graph="net.txt", edges="directed", rounds="2:3", loss=0.01, out="function"
     )
     assert result["complete"]
+    assert len(result["graph_files"]) == 1
     assert result["cases"] == table
     assert re.search(r"round 1: [abc] → [abc] lost", table[0]["pattern"])
     text = (folder / "command/exact.csv").read_text()
