@@ -9,6 +9,8 @@ from matplotlib.ticker import PercentFormatter
 from decmesh.studies.fall_rate import FallRate
 
 TITLE = "Fall rate, 95 % CI"
+CAP_OVERHANG = 3.0
+"""The caps of an interval are so many points wider than the marker of its line."""
 
 
 def draw_fall_rates(
@@ -23,6 +25,7 @@ def draw_fall_rates(
             color=line_style["color"],
             linewidth=0.8,
             marker="_",
+            markersize=line_style.get("markersize", 3.0) + CAP_OVERHANG,
         )
     axes.plot([x for x, _ in points], [estimate.rate for _, estimate in points], **line_style)
     axes.set_ylim(-0.05, 1.05)

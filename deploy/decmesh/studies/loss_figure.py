@@ -15,7 +15,7 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import PercentFormatter
 
 from decmesh.metrics.measures.table import STANDING_FROM_S
-from decmesh.plots.drawing import INK, series_style
+from decmesh.plots.drawing import INK, nested_marker_size, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.consensus.theory import several_enabled
@@ -33,8 +33,6 @@ CLOSED_FORMS = (
 """Label, dashes, and whether maximum and runner-up sit at the two ends."""
 STANDING_LABEL = f"filled: from upright, after {STANDING_FROM_S:g} s"
 DEVIATION_LABEL = "hollow: from the loss-free run"
-OFFSET = 0.004
-"""Horizontal offset between lines, in units of loss, so that their bars do not overlap."""
 
 
 def loss_figure(groups: Sequence[StudyGroup], stem: Path) -> list[Path]:
@@ -64,11 +62,11 @@ def draw_agreement(axes: Axes, groups: Sequence[StudyGroup]) -> None:
     for label, dashes, ends in CLOSED_FORMS:
         rate = several_enabled(loss, ends=ends)
         axes.plot(loss, rate, label=label, color=INK, linewidth=0.7, linestyle=dashes, zorder=1)
-    for order, (rounds, line) in enumerate(_lines(groups)):
+    for rounds, line, line_style in _lines(groups):
         spreads = _spreads(line, "several_enabled")
         means = [spread.mean for spread in spreads.values()]
-        axes.plot(list(spreads), means, label=f"R = {rounds}", **_line_style(order))
-        _mark(axes, line, "several_enabled", 0.0, order)
+        axes.plot(list(spreads), means, label=f"R = {rounds}", **line_style)
+        _mark(axes, line, "several_enabled", line_style)
     axes.set(ylabel="Elections with several winners", ylim=(-0.02, 0.82))
     axes.yaxis.set_major_formatter(PercentFormatter(1.0))
     axes.set_title(r"$\bf{A}$  Agreement", loc="left", parse_math=True)
@@ -77,18 +75,15 @@ def draw_agreement(axes: Axes, groups: Sequence[StudyGroup]) -> None:
 
 def draw_balance(axes: Axes, groups: Sequence[StudyGroup]) -> None:
     """Draw the deviation from upright and from the loss-free motion (B)."""
-    lines, top = _lines(groups), 0.1
-    for order, (_rounds, line) in enumerate(lines):
-        offset = OFFSET * (order - (len(lines) - 1) / 2)
-        for name, hollow in (("standing_deg", False), ("astray_deg", True)):
+    top = 0.1
+    for _rounds, line, line_style in _lines(groups):
+        for name, face in (("standing_deg", line_style["color"]), ("astray_deg", "white")):
             spreads = _spreads(line, name)
-            _draw_spreads(axes, spreads, offset, order, hollow=hollow)
-            _mark(axes, line, name, offset, order)
+            _draw_spreads(axes, spreads, line_style | {"markerfacecolor": face})
+            _mark(axes, line, name, line_style)
             top = max([top, *(spread.most for spread in spreads.values())])
-        fallen = [group.values[LOSS] + offset for group in line if group.complete < group.runs]
-        axes.plot(
-            fallen, [0.0] * len(fallen), "x", color=_line_style(order)["color"], markersize=6.0
-        )
+        fallen = [group.values[LOSS] for group in line if group.complete < group.runs]
+        axes.plot(fallen, [0.0] * len(fallen), "x", color=line_style["color"], markersize=6.0)
     axes.set(ylabel="Largest segment deviation, RMS (°)", ylim=(-0.02 * top, 1.25 * top))
     for text, height in ((STANDING_LABEL, 1.14), (DEVIATION_LABEL, 0.8)):
         axes.text(0.0, height * top, text, color=INK, size=6.5, va="center")
@@ -97,31 +92,27 @@ def draw_balance(axes: Axes, groups: Sequence[StudyGroup]) -> None:
 
 def draw_falls(axes: Axes, groups: Sequence[StudyGroup]) -> None:
     """Draw the fall rate, one line per R (C)."""
-    lines = _lines(groups)
-    for order, (_rounds, line) in enumerate(lines):
-        offset = OFFSET * (order - (len(lines) - 1) / 2)
-        rates = [(group.values[LOSS] + offset, group.fall_rate) for group in line]
-        draw_fall_rates(axes, rates, **_line_style(order))
+    for _rounds, line, line_style in _lines(groups):
+        rates = [(group.values[LOSS], group.fall_rate) for group in line]
+        draw_fall_rates(axes, rates, **line_style)
     axes.set_title(rf"$\bf{{C}}$  {TITLE}", loc="left", parse_math=True)
 
 
-def _mark(axes: Axes, line: Sequence[StudyGroup], name: str, offset: float, order: int) -> None:
+def _mark(axes: Axes, line: Sequence[StudyGroup], name: str, line_style: dict[str, Any]) -> None:
     """Mark the means that leave runs out or include a fall."""
     for group in line:
         if (spread := group.spreads[name]) is not None:
-            x = group.values[LOSS] + offset
-            mark_point(axes, x, spread.mean, marks(group, name), _line_style(order)["color"])
+            x, text = group.values[LOSS], marks(group, name)
+            mark_point(axes, x, spread.mean, text, line_style["color"])
 
 
 def _draw_spreads(
-    axes: Axes, spreads: Mapping[float, MeasureSpread], offset: float, order: int, *, hollow: bool
+    axes: Axes, spreads: Mapping[float, MeasureSpread], line_style: dict[str, Any]
 ) -> None:
     """Draw a line through the means, with a bar from each minimum to its maximum."""
-    line_style = _line_style(order, hollow=hollow)
-    xs = [loss + offset for loss in spreads]
-    for x, spread in zip(xs, spreads.values(), strict=True):
+    for x, spread in spreads.items():
         axes.plot((x, x), (spread.least, spread.most), color=line_style["color"], linewidth=0.8)
-    axes.plot(xs, [spread.mean for spread in spreads.values()], **line_style)
+    axes.plot(list(spreads), [spread.mean for spread in spreads.values()], **line_style)
 
 
 def _spreads(line: Sequence[StudyGroup], name: str) -> dict[float, MeasureSpread]:
@@ -130,16 +121,19 @@ def _spreads(line: Sequence[StudyGroup], name: str) -> dict[float, MeasureSpread
     return {loss: spread for loss, spread in by_loss.items() if spread is not None}
 
 
-def _lines(groups: Sequence[StudyGroup]) -> list[tuple[int, list[StudyGroup]]]:
-    """Return each R with its groups, in ascending order of R."""
+def _lines(groups: Sequence[StudyGroup]) -> list[tuple[int, list[StudyGroup], dict[str, Any]]]:
+    """Return each R with its groups and its style, in ascending order of R."""
     round_counts = sorted({group.values[ROUNDS] for group in groups})
     return [
-        (rounds, [group for group in groups if group.values[ROUNDS] == rounds])
-        for rounds in round_counts
+        (
+            rounds,
+            [group for group in groups if group.values[ROUNDS] == rounds],
+            _line_style(order, len(round_counts)),
+        )
+        for order, rounds in enumerate(round_counts)
     ]
 
 
-def _line_style(order: int, *, hollow: bool = False) -> dict[str, Any]:
-    line_style = series_style(order)
-    face = "white" if hollow else line_style["color"]
-    return {**line_style, "markersize": 3.4, "markerfacecolor": face, "markeredgewidth": 0.8}
+def _line_style(order: int, count: int) -> dict[str, Any]:
+    size = nested_marker_size(order, count)
+    return {**series_style(order), "markersize": size, "markeredgewidth": 0.8}

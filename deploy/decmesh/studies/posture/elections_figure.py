@@ -13,7 +13,7 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import FixedLocator, FuncFormatter, NullLocator
 
-from decmesh.plots.drawing import INK, PALE, series_style
+from decmesh.plots.drawing import INK, PALE, nested_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.fall_rate import LEFT_OUT, SURVIVORS_LEGEND
@@ -26,8 +26,6 @@ from decmesh.studies.posture.run import BODY_SWAY, TRUNK
 HEIGHT_IN = 3.4
 FALLS_IN = 1.8
 """Added height for the fall rate, if a run fell."""
-OFFSET = 0.04
-"""Horizontal offset between lines that would overlap, as a fraction of T_e."""
 AXIS_MARGIN = 1.15
 """Factor by which the axis extends beyond the shortest and the longest T_e."""
 PANELS: tuple[tuple[str, Callable[[ElectionSway], Spread | None], float], ...] = (
@@ -63,7 +61,7 @@ def elections_drawing(rows: Sequence[ElectionSway]) -> Figure:
             axes.axhline(baseline, **BASELINE_STYLE)
             for order, loss in enumerate(losses):
                 series = [row for row in rows if (row.angle, row.loss) == (angle, loss)]
-                _draw(axes, series, value_of, order, 1.0 + OFFSET * (order - (len(losses) - 1) / 2))
+                _draw(axes, series, value_of, nested_style(order, len(losses)))
     lowest = list(panels[-1])
     if falls:
         lowest.append(figure.add_axes((0.09, 0.1, 0.9, 0.2)))
@@ -78,10 +76,9 @@ def elections_drawing(rows: Sequence[ElectionSway]) -> Figure:
 def _draw_falls(axes: Axes, rows: Sequence[ElectionSway], losses: Sequence[float]) -> None:
     """Draw the fall rate, one line per loss (D)."""
     for order, loss in enumerate(losses):
-        shift = 1.0 + OFFSET * (order - (len(losses) - 1) / 2)
         series = [row for row in rows if (row.angle, row.loss) == (BODY_SWAY, loss)]
-        rates = [(row.period_s * shift, row.fall_rate) for row in series]
-        draw_fall_rates(axes, rates, **series_style(order), linewidth=0.9, markersize=2.8)
+        rates = [(row.period_s, row.fall_rate) for row in series]
+        draw_fall_rates(axes, rates, **nested_style(order, len(losses)))
     axes.set_title(rf"$\bf{{D}}$  {TITLE}", loc="left", parse_math=True)
 
 
@@ -89,20 +86,22 @@ def _draw(
     axes: Axes,
     rows: Sequence[ElectionSway],
     value_of: Callable[[ElectionSway], Spread | None],
-    order: int,
-    shift: float,
+    line_style: dict[str, Any],
 ) -> None:
     """Draw a line through the means, with a bar from each minimum to its maximum."""
-    line_style = {**series_style(order), "linewidth": 0.9, "markersize": 2.8}
-    spreads = {
-        row.period_s * shift: spread for row in rows if (spread := value_of(row)) is not None
-    }
+    spreads = {row.period_s: spread for row in rows if (spread := value_of(row)) is not None}
     axes.plot(list(spreads), [spread.mean for spread in spreads.values()], **line_style)
+    bar_style = {
+        "color": line_style["color"],
+        "linewidth": 0.8,
+        "marker": "_",
+        "markersize": line_style["markersize"],
+    }
     for x, spread in spreads.items():
-        axes.plot((x, x), (spread.least, spread.most), color=line_style["color"], linewidth=0.8)
+        axes.plot((x, x), (spread.least, spread.most), **bar_style)
     for row in rows:
         if row.partial and (partial := value_of(row)) is not None:
-            mark_point(axes, row.period_s * shift, partial.mean, LEFT_OUT, line_style["color"])
+            mark_point(axes, row.period_s, partial.mean, LEFT_OUT, line_style["color"])
 
 
 def _period_axis(lowest: Sequence[Axes], periods_s: Sequence[float]) -> None:
@@ -118,10 +117,7 @@ def _period_axis(lowest: Sequence[Axes], periods_s: Sequence[float]) -> None:
 
 def _draw_legend(figure: Figure, losses: Sequence[float]) -> None:
     """Draw one legend for all panels, above them."""
-    handles = [
-        Line2D([], [], **{**series_style(order), "linewidth": 0.9, "markersize": 2.8})
-        for order in range(len(losses))
-    ]
+    handles = [Line2D([], [], **nested_style(order, len(losses))) for order in range(len(losses))]
     add_legend(
         figure,
         [*handles, Line2D([], [], **BASELINE_STYLE)],

@@ -18,11 +18,10 @@ from matplotlib import style
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.ticker import FuncFormatter, MaxNLocator, NullFormatter
-from matplotlib.transforms import ScaledTranslation
 
 from decmesh.metrics.measures.names import measure_of
 from decmesh.metrics.measures.record import Kind
-from decmesh.plots.drawing import INK, board_colour, labelled_rows, series_style
+from decmesh.plots.drawing import INK, board_colour, labelled_rows, nested_marker_size, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.plots.text_size import drawable
@@ -47,8 +46,6 @@ FALLS = "fell"
 """The measure whose panel shows the fall rate."""
 BINS, BIN_RUNS_MIN = 6, 5
 """For the fall rate, sampled runs are pooled: the most bins, and the fewest runs per bin."""
-OFFSET_PT = 2.5
-"""Horizontal offset between the fall rates of several lines, whose intervals would overlap."""
 NOTE_IN = 0.2
 NO_VALUE = "_nolegend_"
 """Label of the crosses that stand for points without a value."""
@@ -135,8 +132,9 @@ def _line_figure(
             label = f"{series.key} = {value}" if series and _has_label(order, series) else None
             groups = grouped(line_rows, [x.key], [name])
             if measure_of(name).kind is Kind.FALL:
-                offset_pt = min(OFFSET_PT, 6 * OFFSET_PT / count) * (order - (count - 1) / 2)
-                _fall_line(axes, x, groups, offset_pt, label=label, **line_style)
+                # Fall rates often coincide, at 0 or 100 %.
+                line_style["markersize"] = nested_marker_size(order, count)
+                _fall_line(axes, x, groups, label=label, **line_style)
             else:
                 _line(axes, x, groups, name, label=label, **line_style)
         axes.set_title(_title(rows, name), loc="left")
@@ -161,15 +159,9 @@ def _title(rows: Sequence[dict[str, Any]], name: str, separator: str = " ") -> s
     return f"{name}{separator}({total.elections_covered[name]:,} of {total.elections:,} elections)"
 
 
-def _fall_line(
-    axes: Axes, x: KeyScale, groups: Sequence[StudyGroup], offset_pt: float, **line_style: Any
-) -> None:
+def _fall_line(axes: Axes, x: KeyScale, groups: Sequence[StudyGroup], **line_style: Any) -> None:
     rates = [(x.at(group.values[x.key]), group.fall_rate) for group in groups]
-    drawn = len(axes.lines)
     draw_fall_rates(axes, rates, **line_style)
-    shifted = axes.transData + ScaledTranslation(offset_pt / 72.0, 0.0, axes.figure.dpi_scale_trans)
-    for line in axes.lines[drawn:]:
-        line.set_transform(shifted)
     for (place, rate), group in zip(rates, groups, strict=True):
         if rate is not None:
             mark_point(axes, place, rate.rate, marks(group, FALLS), line_style["color"])
