@@ -50,6 +50,8 @@ SEGMENT_COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4
 """The Okabe-Ito palette, which is distinguishable with all common colour vision deficiencies."""
 MARKERS = "osD^vP"
 MARKER_SIZE_MIN, MARKER_STEP, MARKER_RANGE = 3.0, 1.4, 5.0
+CAP_OVERHANG = 1.5
+"""The caps of a bar are so many points wider than the marker of its line."""
 SEGMENT_STYLES = ("-", (0, (4, 1.2)), (0, (6, 1, 1.2, 1)), (0, (1, 1)), (0, (8, 2)), (0, (2, 1)))
 TIME_COLOURS = ListedColormap(mpl.colormaps["viridis_r"](np.linspace(0.12, 1.0, 256)))
 
@@ -81,6 +83,16 @@ def nested_style(order: int, count: int) -> dict[str, Any]:
         "markeredgewidth": 0.7,
         "linewidth": 0.9,
     }
+
+
+def draw_range(axes: Axes, x: float, ends: tuple[float, float], line_style: dict[str, Any]) -> None:
+    """Draw a vertical bar, with caps that show its ends where the bars of several lines overlap."""
+    if ends[0] < ends[1]:
+        caps: dict[str, Any] = {
+            "marker": "_",
+            "markersize": line_style["markersize"] + CAP_OVERHANG,
+        }
+        axes.plot((x, x), ends, color=line_style["color"], linewidth=0.8, **caps)
 
 
 class Motion(NamedTuple):

@@ -6,11 +6,10 @@ from typing import Any
 from matplotlib.axes import Axes
 from matplotlib.ticker import PercentFormatter
 
+from decmesh.plots.drawing import draw_range
 from decmesh.studies.fall_rate import FallRate
 
 TITLE = "Fall rate, 95 % CI"
-CAP_OVERHANG = 3.0
-"""The caps of an interval are so many points wider than the marker of its line."""
 
 
 def draw_fall_rates(
@@ -19,14 +18,7 @@ def draw_fall_rates(
     """Draw a line through fall rates at their x positions, with their intervals as bars."""
     points = [(x, estimate) for x, estimate in rates if estimate is not None]
     for x, estimate in points:
-        axes.plot(
-            (x, x),
-            (estimate.low, estimate.high),
-            color=line_style["color"],
-            linewidth=0.8,
-            marker="_",
-            markersize=line_style.get("markersize", 3.0) + CAP_OVERHANG,
-        )
+        draw_range(axes, x, (estimate.low, estimate.high), line_style)
     axes.plot([x for x, _ in points], [estimate.rate for _, estimate in points], **line_style)
     axes.set_ylim(-0.05, 1.05)
     axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))

@@ -15,7 +15,7 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import PercentFormatter
 
 from decmesh.metrics.measures.table import STANDING_FROM_S
-from decmesh.plots.drawing import INK, nested_marker_size, series_style
+from decmesh.plots.drawing import INK, draw_range, nested_marker_size, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.consensus.theory import several_enabled
@@ -111,7 +111,7 @@ def _draw_spreads(
 ) -> None:
     """Draw a line through the means, with a bar from each minimum to its maximum."""
     for x, spread in spreads.items():
-        axes.plot((x, x), (spread.least, spread.most), color=line_style["color"], linewidth=0.8)
+        draw_range(axes, x, (spread.least, spread.most), line_style)
     axes.plot(list(spreads), [spread.mean for spread in spreads.values()], **line_style)
 
 

@@ -237,7 +237,7 @@ def _scale_y(panels: Sequence[Axes], quantity: Quantity) -> None:
     if quantity.is_fraction:
         high = high or 0.1
         axes.set_ylim(-0.07 * high, 1.07 * high)
-        axes.yaxis.set_major_locator(MaxNLocator(5, steps=(1, 2, 5, 10)))
+        axes.yaxis.set_major_locator(MaxNLocator(6, steps=(1, 2, 5, 10)))
         axes.yaxis.set_major_formatter(FuncFormatter(lambda value, _place: f"{100 * value:g}%"))
         return
     if 0.0 < LOG_RATIO * low < high:

@@ -13,7 +13,7 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import FixedLocator, FuncFormatter, NullLocator
 
-from decmesh.plots.drawing import INK, PALE, nested_style
+from decmesh.plots.drawing import INK, PALE, draw_range, nested_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.fall_rate import LEFT_OUT, SURVIVORS_LEGEND
@@ -91,14 +91,8 @@ def _draw(
     """Draw a line through the means, with a bar from each minimum to its maximum."""
     spreads = {row.period_s: spread for row in rows if (spread := value_of(row)) is not None}
     axes.plot(list(spreads), [spread.mean for spread in spreads.values()], **line_style)
-    bar_style = {
-        "color": line_style["color"],
-        "linewidth": 0.8,
-        "marker": "_",
-        "markersize": line_style["markersize"],
-    }
     for x, spread in spreads.items():
-        axes.plot((x, x), (spread.least, spread.most), **bar_style)
+        draw_range(axes, x, (spread.least, spread.most), line_style)
     for row in rows:
         if row.partial and (partial := value_of(row)) is not None:
             mark_point(axes, row.period_s, partial.mean, LEFT_OUT, line_style["color"])
