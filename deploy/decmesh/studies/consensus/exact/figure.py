@@ -109,7 +109,9 @@ def _notes(rows: Sequence[ExactRow], omitted: Sequence[str]) -> list[str]:
     if any(map(_is_interval, rows)):
         notes.append("Where the probability is only bounded, the point is its upper bound.")
     if omitted:
-        notes.append(" ".join(f"{outcome.capitalize()}: never." for outcome in omitted))
+        notes.append(
+            " ".join(f"{outcome.capitalize()}: never in the cases shown." for outcome in omitted)
+        )
     return notes
 
 

@@ -74,7 +74,7 @@ def test_only_an_impossible_outcome_is_called_never():
         "R = 2: found only with equal urgencies",
         "",
     ]
-    assert "No winner: never." in words(figure)
+    assert "No winner: never" in words(figure)
 
 
 def test_networks_and_bursts_have_columns_of_their_own():
