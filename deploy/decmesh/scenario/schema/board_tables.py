@@ -43,7 +43,8 @@ class ClockTable(StrictTable):
     """Timing errors of a board's clock and control loop."""
 
     skew_ppm: Annotated[float, Field(ge=-10_000, le=10_000)] = 0.0
-    """Clock rate error relative to the plant; positive is faster."""
+    """Clock rate error relative to the plant; positive is faster. In lockstep it never shifts a
+    board's epochs, which follow the plant's tick as with perfect clock synchronisation."""
     jitter_ms: Milliseconds = 0.0
     """Maximum time by which the loop starts early (uniform); less than one tick."""
     start_up_ms: Milliseconds = 0.0
