@@ -261,7 +261,7 @@ def _print_report(
         *warnings,
         *(f"requirement: {text}" for text in scenario.requirements),
         *(bus.forecast_lines(forecast, rounds) if forecast else ()),
-        *stability_text.agreement_lines(loop),
+        *stability_text.agreement_lines(robot, loop),
         *size_notes(size),
         *_arithmetic_lines(scenario),
         *_backend_lines(backends),

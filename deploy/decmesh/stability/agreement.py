@@ -6,6 +6,10 @@ the linearised body from the scenario's initial posture, if a model exists.
 
 A quorum election never has several winners; loss leaves a share of its epochs with none.
 
+If the simulation has no failure, the share gets an upper bound instead. The simulated elections are
+no independent trials: they reuse one sample of deliveries, and the body links their urgencies. The
+bound therefore counts the independent deliveries with which any urgencies could fail.
+
 Link parameters can change during a run; the lossiest phase is analysed.
 """
 
@@ -23,12 +27,14 @@ from decmesh.stability.election_network import (
     Deliveries,
     Links,
     deliveries,
+    is_random,
     loss_rate,
 )
 from decmesh.stability.linear_plant import standing_posture_rad
 from decmesh.stability.rounds import WIRELESS_ROUNDS_MAX, has_built_in_rounds, round_advice
 from decmesh.stability.switched import LARGE_STATES, not_modelled, postures_rad
 from decmesh.stability.switched_loop import SwitchedLoop
+from decmesh.tabular.confidence import upper_bound
 from protocol.robot.gains import with_upright_gains
 from protocol.robot.link_conditions import late_ticks_max
 from protocol.robot.occupancy import fixed_robot
@@ -55,6 +61,8 @@ class Agreement(NamedTuple):
     """The method behind `several_winners` and `no_winner`."""
     no_winner: float | None = None
     """Quorum elections: expected share of epochs with no board enabled; None if not estimated."""
+    failure_bound: float | None = None
+    """If the sampled share is 0: its upper bound at 95 % confidence. Otherwise None."""
 
     @property
     def fails(self) -> bool:
@@ -75,7 +83,8 @@ def agreement(scenario: Scenario) -> Agreement | None:
     if not result.fails and not _severity(worst.links)[0]:
         share, basis = 0.0, "every vote arrives in time"
     else:
-        share, basis = _failure_estimate(scenario, worst.links)
+        share, bound, basis = _failure_estimate(scenario, worst.links)
+        result = result._replace(failure_bound=bound)
         if has_bus:
             basis += ", with delay and jitter in place of the bus"
         if worst.tick:
@@ -90,12 +99,30 @@ def _severity(links: Links) -> tuple[float, float]:
     return lost, sum(map(late_ticks_max, links.values()))
 
 
-def _failure_estimate(scenario: Scenario, links: Links) -> tuple[float, str]:
+def _failure_estimate(scenario: Scenario, links: Links) -> tuple[float, float | None, str]:
+    """Return the share of failed elections, its bound if it is 0 by chance, and the method."""
     if scenario.election.air is not None:
-        rounds = min(scenario.election.rounds, WIRELESS_ROUNDS_MAX)
-        counts = wireless_elections.winners(scenario, links, rounds)[:, -1]
-        return float((counts > 1).mean()), "simulated with random urgencies"
+        return *_wireless_estimate(scenario, links), "simulated with random urgencies"
     network = deliveries(scenario, links)
+    share, basis = _wired_share(scenario, network)
+    return share, _bound(network.may_fail) if is_random(links) and not share else None, basis
+
+
+def _bound(failed: Booleans) -> float:
+    return upper_bound(int(failed.sum()), len(failed))
+
+
+def _wireless_estimate(scenario: Scenario, links: Links) -> tuple[float, float | None]:
+    rounds = min(scenario.election.rounds, WIRELESS_ROUNDS_MAX)
+    counts = wireless_elections.winners(scenario, links, rounds)[:, -1]
+    if share := float((counts > 1).mean()):
+        return share, None
+    if any(link.burst_start for link in links.values()):
+        counts = wireless_elections.winners(scenario, links, rounds, independent=True)[:, -1]
+    return share, _bound(counts > 1)
+
+
+def _wired_share(scenario: Scenario, network: Deliveries) -> tuple[float, str]:
     if not_modelled(scenario) is None:
         with suppress(ArithmeticError, ValueError), np.errstate(all="ignore"):
             system = SwitchedLoop(ClosedLoop(with_upright_gains(scenario)))

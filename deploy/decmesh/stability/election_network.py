@@ -91,6 +91,18 @@ class Deliveries(NamedTuple):
             return self.votes.winners(epochs, choices)
         return np.where(self.decides[epochs], best == ranks, previous)
 
+    @property
+    def may_fail(self) -> Booleans:
+        """Whether each epoch lacks a candidate, a latch or a majority, (e,).
+
+        Every other epoch has exactly one winner, whatever the urgencies and the earlier y.
+        """
+        safe = self.reached.all(axis=(1, 2)) & self.decides.all(axis=1)
+        if (votes := self.votes) is not None:
+            received = votes.reached[:, :, : votes.voters].sum(axis=2)
+            safe &= (received >= majority(votes.voters)).all(axis=1)
+        return np.asarray(~safe)
+
 
 def epoch_timing(scenario: Scenario) -> EpochTiming:
     """Return the timing of a scenario's elections. An epoch is a whole number of rounds."""
@@ -152,16 +164,28 @@ def _distances(scenario: Scenario, lengths: Mapping[tuple[int, int], int]) -> Fl
     return distances
 
 
-def deliveries(scenario: Scenario, links: Links) -> Deliveries:
-    """Sample epochs under constant link parameters; a single one if nothing is random."""
-    timing, pairs, n = epoch_timing(scenario), all_pairs(scenario.adjacency), len(scenario.boards)
-    random = any(
+def is_random(links: Links) -> bool:
+    """Return whether the links can treat one epoch differently from another."""
+    return any(
         loss_rate(link) or late_ticks_max(link) > link.delay_ticks for link in links.values()
     )
+
+
+def redraw_burst(model: LinkModel, tick: int) -> None:
+    """Start a burst in `tick` with its long-run probability, regardless of the earlier ticks."""
+    if (link := model.parameters).burst_start:
+        model.change(link._replace(burst_start=_burst_share(link)))
+        model.delivery(tick)
+        model.parameters = link
+
+
+def deliveries(scenario: Scenario, links: Links) -> Deliveries:
+    """Sample independent epochs under constant link parameters; only one if none is random."""
+    timing, pairs, n = epoch_timing(scenario), all_pairs(scenario.adjacency), len(scenario.boards)
     frames = scenario.election.rounds * timing.round_ticks // timing.frame_ticks * len(pairs)
     rounds = min(scenario.election.rounds, FRAMES_MAX // max(len(pairs), 1))
     affordable = FRAMES_MAX // max(frames, 1)
-    epochs = min(EPOCHS_MAX, max(affordable, 1)) if random else 1
+    epochs = min(EPOCHS_MAX, max(affordable, 1)) if is_random(links) else 1
     newest = {pair: _newest_rounds(scenario, pair, links, epochs, rounds) for pair in pairs}
     decides, shape = np.ones((epochs, n), dtype=bool), (rounds + 1, epochs, n, n)
     if (voting := scenario.election.active_protocol.vote_round(rounds)) is not None:
@@ -210,10 +234,7 @@ def _newest_rounds(
     newest = np.full((epochs, rounds + 1), -1)
     for epoch in range(epochs):
         opening_tick = (epoch + 1) * timing.epoch_ticks
-        if link.burst_start:  # Start in a burst with its long-run probability: independent epochs.
-            model.change(link._replace(burst_start=_burst_share(link)))
-            model.delivery(opening_tick - 1)
-            model.parameters = link
+        redraw_burst(model, opening_tick - 1)
         for tick in range(0, rounds * timing.round_ticks, timing.frame_ticks):
             for late_ticks in model.delivery(opening_tick + tick).late_ticks:
                 arrival = timing.rounds_for(tick + late_ticks)

@@ -8,6 +8,7 @@ from rich.table import Table
 
 from decmesh.stability.cuts import OSCILLATION_MIN_HZ, CutStability
 from decmesh.stability.stability import Bounds, JointStability, ModuleStability, Stability
+from decmesh.tabular.confidence import bound_text
 from protocol.process.shell import set_options
 from protocol.robot.gains import upright_gains
 from protocol.robot.hardware import ServoGains
@@ -162,9 +163,18 @@ def election_warnings(scenario: Scenario, result: Stability) -> list[str]:
     return [f"{'; '.join(problems)}; use {set_options(agreement.fix)}"]
 
 
-def agreement_lines(result: Stability) -> list[str]:
-    """Return the expected share of epochs with several winners or none, unless it is zero."""
+def agreement_lines(scenario: Scenario, result: Stability) -> list[str]:
+    """Return the expected share of epochs with several winners or none, or else its bound."""
     agreement = result.agreement
+    if agreement is not None and agreement.failure_bound is not None:
+        outcome = "several winners" if agreement.no_winner is None else "no winner"
+        line = (
+            f"epochs with {outcome}: none in the sample ({agreement.basis}), but their share can be"
+            f" up to {bound_text(agreement.failure_bound)}"
+        )
+        if scenario.election.air is None:
+            line += "; for frame loss on a small network, use decmesh measure consensus --exact"
+        return [line]
     if agreement is None or not (share := agreement.several_winners or agreement.no_winner):
         return []
     percent = float(f"{100 * share:.2g}")

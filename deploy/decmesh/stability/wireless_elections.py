@@ -8,7 +8,7 @@ from collections import defaultdict
 
 import numpy as np
 
-from decmesh.stability.election_network import Links, epoch_timing
+from decmesh.stability.election_network import Links, epoch_timing, redraw_burst
 from decmesh.tabular.columns import Integers
 from module_agent.firmware.election.wireless_consensus import AirConsensus
 from module_agent.firmware.links.link_model import LinkModel
@@ -20,8 +20,13 @@ EPOCHS_MAX = 600
 FRAMES_MAX = 120_000
 
 
-def winners(scenario: Scenario, links: Links, rounds: int) -> Integers:
-    """Return the number of winners after each round of a sample of epochs, (e, rounds)."""
+def winners(
+    scenario: Scenario, links: Links, rounds: int, *, independent: bool = False
+) -> Integers:
+    """Return the number of winners after each round of a sample of epochs, (e, rounds).
+
+    A loss burst continues from one epoch into the next, unless they are `independent`.
+    """
     settings, adjacency, seed = scenario.election.air, scenario.adjacency, scenario.run.seed
     assert settings is not None
     air, timing = Air(settings.weakest, settings.noise), epoch_timing(scenario)
@@ -41,8 +46,13 @@ def winners(scenario: Scenario, links: Links, rounds: int) -> Integers:
     for epoch, urgencies in enumerate(np.random.default_rng(0).random((epochs, len(adjacency)))):
         boards = [AirConsensus(air, level(w, i)) for i, w in enumerate(urgencies.tolist())]
         arriving: dict[tuple[int, int], list[tuple[int, int]]] = defaultdict(list)
+        first_slot = epoch * rounds
+        if independent:
+            first_slot += epoch + 1  # One slot more per epoch, for the draw of its burst state.
+            for _, model in models:
+                redraw_burst(model, first_slot - 1)
         for number in range(rounds):
-            slot = epoch * rounds + number
+            slot = first_slot + number
             for link_index, model in models:
                 sender = boards[model.sender]
                 for late_ticks in model.delivery(slot).late_ticks if sender.authorised else ():

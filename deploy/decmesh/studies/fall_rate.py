@@ -2,7 +2,8 @@
 
 from typing import NamedTuple
 
-CONFIDENCE = 0.95
+from decmesh.tabular.confidence import clopper_pearson
+
 HEADING = "fall rate %\n(95 % CI)"
 LEFT_OUT, FALLEN = "*", "†"
 """Marks for a value that leaves runs out, and for one that includes runs that fell."""
@@ -16,16 +17,6 @@ class FallRate(NamedTuple):
     rate: float
     low: float
     high: float
-
-
-def clopper_pearson(count: int, trials: int, confidence: float = CONFIDENCE) -> tuple[float, float]:
-    """Return the exact two-sided confidence interval of a probability, from `count` in `trials`."""
-    from scipy.special import betaincinv  # noqa: PLC0415 - workers do not need scipy
-
-    tail = (1.0 - confidence) / 2.0
-    low = betaincinv(count, trials - count + 1, tail) if count else 0.0
-    high = betaincinv(count + 1, trials - count, 1.0 - tail) if count < trials else 1.0
-    return float(low), float(high)
 
 
 def fall_rate(fell: int, runs: int) -> FallRate | None:

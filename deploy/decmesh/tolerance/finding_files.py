@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from decmesh.studies.fall_rate import clopper_pearson
+from decmesh.tabular.confidence import clopper_pearson
 from decmesh.tolerance.finding_folder import FindingFolder
 from decmesh.tolerance.plans.claims import Claim
 from decmesh.tolerance.plans.fault_tables import describe_plan

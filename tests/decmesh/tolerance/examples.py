@@ -3,7 +3,7 @@
 from pathlib import Path
 from typing import Any
 
-from decmesh.studies.fall_rate import clopper_pearson
+from decmesh.tabular.confidence import clopper_pearson
 from decmesh.tolerance.searches.loss import LossPoint
 from decmesh.tolerance.searches.results import (
     Finding,

@@ -7,6 +7,7 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.recording.estimate_agreement import ESTIMATE_ADVICE
+from decmesh.studies.consensus.missed_failures import missed_failures_note
 from decmesh.studies.consensus.run import (
     NEVER,
     ConsensusRow,
@@ -20,6 +21,7 @@ from decmesh.studies.labels import loss_label
 from decmesh.studies.tables import titled_table
 
 LEGEND_COLUMNS = 80
+PERCENT_DECIMALS_MAX = 3
 
 
 def rounds_table(rows: Sequence[ConsensusRow]) -> Table:
@@ -44,7 +46,7 @@ def rounds_table(rows: Sequence[ConsensusRow]) -> Table:
             *_case_cells(row, above),
             *map(_rounds, row.agreement_rounds),
             *(
-                f"{100.0 * fraction:.1f}"
+                _percent(fraction)
                 for fraction in (
                     row.agreed_in_diameter,
                     row.agreed_in_rounds,
@@ -130,11 +132,21 @@ def _failure_columns(
 
 
 def _share(count: float | None, row: ConsensusRow) -> str:
-    return "-" if count is None else f"{100.0 * count / row.epochs:.1f}"
+    return "-" if count is None else _percent(count / row.epochs)
+
+
+def _percent(fraction: float) -> str:
+    """Format a share with one decimal, or with more so that only 0 and 1 appear as 0 and 100."""
+    for decimals in range(1, PERCENT_DECIMALS_MAX + 1):
+        text = f"{100.0 * fraction:.{decimals}f}"
+        if fraction in (0.0, 1.0) or 0.0 < float(text) < 100.0:  # noqa: PLR2004 - per cent
+            return text
+    step = 10.0**-PERCENT_DECIMALS_MAX
+    return f">{100.0 - step:g}" if round(fraction) else f"<{step:g}"
 
 
 def cost_legend(rows: Sequence[ConsensusRow]) -> str:
-    """Explain the columns of time and traffic."""
+    """Explain the columns of time and traffic, and bound the failures that no row shows."""
     frames = " or ".join(dict.fromkeys(row.frame for row in rows if row.frame != USER_FRAME))
     lines = ["Elections end after R rounds, as in a run."]
     if observed_beyond_r(rows):
@@ -153,6 +165,9 @@ def cost_legend(rows: Sequence[ConsensusRow]) -> str:
     lines += [_FAILURE_LEGENDS[heading] for heading in _failure_columns(rows)]
     if _may_lack_estimates(rows):
         lines.append(fill(f"Without estimates, {ESTIMATE_ADVICE}.", LEGEND_COLUMNS))
+    if note := missed_failures_note(rows):
+        wrapped = fill(note.replace(" %", "~%"), LEGEND_COLUMNS, break_on_hyphens=False)
+        lines += ["", wrapped.replace("~%", " %")]  # No line break between a number and its unit.
     return "\n".join(lines) + "\n"
 
 
@@ -291,4 +306,4 @@ def _ms(value: float | None) -> str:
 
 
 def _percentages(pair: MeasuredAndExpected) -> tuple[str, str]:
-    return f"{pair.measured:.1%}", f"{pair.theory:.1%}"
+    return f"{_percent(pair.measured)}%", f"{_percent(pair.theory)}%"

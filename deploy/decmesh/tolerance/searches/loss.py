@@ -9,7 +9,7 @@ failure at or below it is then run on, and a failure moves the search one rate d
 from math import ceil, log
 from typing import NamedTuple
 
-from decmesh.studies.fall_rate import clopper_pearson
+from decmesh.tabular.confidence import clopper_pearson
 from decmesh.tolerance.plans.faults import Impairment, Plan
 from decmesh.tolerance.trials.budget import Budget, Search
 

@@ -13,7 +13,7 @@ from decmesh.metrics.injected.fault_free import without_faults
 from decmesh.metrics.judging import gates
 from decmesh.scenario.load import load
 from decmesh.studies import loss
-from decmesh.studies.fall_rate import clopper_pearson, fall_rate, rate_text
+from decmesh.studies.fall_rate import fall_rate, rate_text
 from decmesh.studies.fall_rate_figure import TITLE
 from decmesh.studies.loss_table import fall_tables, loss_table
 from decmesh.studies.posture.elections import ElectionSway, Spread
@@ -25,6 +25,7 @@ from decmesh.studies.study.groups import grouped
 from decmesh.studies.study.run import SCENARIO_RUNS
 from decmesh.studies.study.table import study_table, table_notes
 from decmesh.studies.study.task import Row, StudyTask, run_task
+from decmesh.tabular.confidence import clopper_pearson
 
 SHORT = "run.duration_s=0.3"
 PUSH = '{at_s=0.02, do="push", segment="trunk", force_n=20.0}'
