@@ -293,7 +293,7 @@ def _case_cells(row: ConsensusRow, above: ConsensusRow | None) -> Iterator[str]:
     yield "" if above is not None else row.graph
     yield "" if same_boards else str(row.boards)
     yield "" if same_boards else str(row.diameter)
-    yield "" if same_boards else str(row.rounds)
+    yield "" if above and same_boards and above.rounds == row.rounds else str(row.rounds)
     yield loss_label(row.loss)
 
 
