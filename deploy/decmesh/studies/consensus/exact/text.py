@@ -174,6 +174,8 @@ def _scope(results: Sequence[ExactResult]) -> Iterator[str]:
         " state is in its instance, and boards that share a clock. Frames arrive on time or are"
         " lost, and no board restarts."
     )
+    if any(result.case.variant.protocol.source for result in results):
+        yield "State in files, clocks or libraries is detected only if it changes a replayed vote."
 
 
 def _joined_items(line: str) -> str:
