@@ -218,7 +218,7 @@ def _draw_line(
         # One path with gaps. Bars of later lines, which are usually longer, lie behind.
         axes.plot(
             [place for x, _, _ in bars for place in (x, x, nan)],
-            [end for _, median, p99 in bars for end in (median, p99, nan)],
+            [nan if end is None else end for _, *ends in bars for end in (*ends, nan)],
             color=line_style["color"],
             linewidth=0.6,
             marker="_",

@@ -5,7 +5,7 @@ depend on their number. Rules keep their state from one epoch to the next.
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from math import nan
 
 import numpy as np
@@ -43,6 +43,13 @@ class Wiring:
             self.arcs.append((sender, receiver, len(self.senders[receiver])))
             self.senders[receiver].append(sender)
         self._rosters = [self._roster(present) for present in table.present.tolist()]
+
+    def elections(self, enabled: Collection[int] | None = None) -> list[Election]:
+        """Return new elections for all boards. By default all are enabled, as at the start."""
+        elections = [self.election(board) for board in range(len(self.senders))]
+        for board, election in enumerate(elections):
+            election.enabled = enabled is None or board in enabled
+        return elections
 
     def links(self, round_: int) -> list[list[int]]:
         """Return, for each board, the links from which it expects a frame in a round."""
@@ -84,7 +91,7 @@ class RuleNetwork:
         self._case, table = case, arc_table(case.topology)
         self._table, self._roots = table, link_roots(case.seed, table.senders, table.receivers)
         self._wiring = Wiring(case)
-        self._elections = [self._wiring.election(board) for board in range(case.boards)]
+        self._elections = self._wiring.elections()
 
     def run_epoch(self, number: int) -> Epoch:
         """Run one election. Raises `ProtocolFailedError`."""

@@ -1,4 +1,4 @@
-"""The states of the boards in the first election of a case, numbered, with a cached step.
+"""The states of the boards in one election of a case, numbered, with a cached step.
 
 1. A state belongs to one board, one urgency and one round. Two histories get the same number only
    if the board behaves identically after both.
@@ -8,7 +8,7 @@
 """
 
 from collections import defaultdict, deque
-from collections.abc import Hashable
+from collections.abc import Collection, Hashable, Sequence
 from copy import copy
 
 from decmesh.studies.consensus.case import ConsensusCase
@@ -44,7 +44,7 @@ class BoardStates:
         self._states: dict[Hashable, int] = {}
         self._sent: list[Gossip] = []
         self._message_numbers: dict[tuple[int, str], int] = {}
-        self._starts: dict[tuple[int, float], int] = {}
+        self._starts: dict[History, int] = {}
         self._steps: dict[tuple[int, Inbox], int] = {}
         custom = range(0 if case.variant.protocol.source is None else case.boards)
         self._custom = [CustomBoard(case, self.wiring, board) for board in custom]
@@ -58,11 +58,21 @@ class BoardStates:
         """The number of cached steps."""
         return len(self._steps)
 
-    def start(self, board: int, urgency: float) -> int:
-        """Return a board's state after round 0."""
-        if (board, urgency) not in self._starts:
-            self._starts[board, urgency] = self._run(History(board, urgency, 0, (), None), None)
-        return self._starts[board, urgency]
+    @property
+    def reads_enabled(self) -> bool:
+        """Whether a step so far depends on the previous election's result. No built-in one does."""
+        return any(board.reads_enabled for board in self._custom)
+
+    def start(self, urgencies: Sequence[float], enabled: Collection[int] | None) -> list[int]:
+        """Return each board's state after round 0. `enabled` is None in the first election."""
+        histories = [
+            History(board, urgency, 0, (), None, was_enabled=enabled is None or board in enabled)
+            for board, urgency in enumerate(urgencies)
+        ]
+        for history in histories:
+            if history not in self._starts:
+                self._starts[history] = self._run(history, None)
+        return [self._starts[history] for history in histories]
 
     def step(self, state: int, inbox: Inbox) -> int:
         """Return the state after the next round. A link that is absent in it must have None."""
@@ -105,6 +115,7 @@ class BoardStates:
     def _run_built_in(self, history: History, previous: int | None) -> tuple[Election, Hashable]:
         if previous is None:
             election = self.wiring.election(history.board)
+            election.enabled = history.was_enabled
         else:
             election = _copied(self._elections[previous])
         links = self.wiring.links(history.round)[history.board]

@@ -9,7 +9,6 @@ sums have only positive terms, so small probabilities keep their digits.
 """
 
 from collections.abc import Sequence
-from functools import reduce
 
 import numpy as np
 
@@ -49,10 +48,13 @@ class BurstLoss:
             cells = (successors + 1) * subsets + np.arange(subsets)
             sums = np.bincount(cells.ravel(), advanced.ravel(), (size + 1) * subsets)
             unsearched += float(sums[:subsets].sum())
-            weights = sums[subsets:].reshape(size, subsets)
+            weights = sums[subsets:].reshape(size, subsets).astype(float, copy=False)
         return weights.sum(axis=1), unsearched
 
 
 def _power(matrix: Floats, arcs: int) -> Floats:
     """Return the joint matrix of independent arcs that each have `matrix`."""
-    return reduce(np.kron, [matrix] * arcs, np.ones((1, 1)))
+    joint: Floats = np.ones((1, 1))
+    for _ in range(arcs):
+        joint = np.kron(joint, matrix).astype(float, copy=False)
+    return joint

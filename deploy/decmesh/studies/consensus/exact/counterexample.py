@@ -108,6 +108,9 @@ def _first_reproduced(
 ) -> Counterexample:
     obstacle = _ONE_COMMAND
     for example in examples:
+        if example.enabled_before is not None:
+            obstacle = "it needs an earlier election"
+            continue
         if (cuts := _cuts(example, case.rounds)) is None:
             continue
         for lean_deg, scale_deg in STARTS:

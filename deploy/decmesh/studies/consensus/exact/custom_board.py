@@ -59,10 +59,12 @@ class History(NamedTuple):
     received: tuple[ReceivedGossip, ...]
     earlier: "tuple[History, Gossip] | None"
     """The history up to the previous round, and the vote that it gave."""
+    was_enabled: bool = True
+    """The result of the previous election. Before the first, every board is enabled."""
 
     def followed_by(self, vote: Gossip, received: tuple[ReceivedGossip, ...]) -> "History":
         """Return the history with one more round, given the vote of this one."""
-        return History(self.board, self.urgency, self.round + 1, received, (self, vote))
+        return self._replace(round=self.round + 1, received=received, earlier=(self, vote))
 
 
 class CustomBoard:
@@ -78,6 +80,8 @@ class CustomBoard:
         self._imports: list[str] = []
         self._rule: RuleModules | None = None
         self._digests: set[bytes] = set()
+        self.reads_enabled = False
+        """Whether a vote so far would have been different after a lost election."""
 
     def run(self, history: History, equivalent: History | None) -> tuple[Election, Hashable]:
         """Return the election after a history, and a key for the part of its state that is hidden.
@@ -144,8 +148,18 @@ class CustomBoard:
                 raise self._difference(variable, history.round, hint)
         if equivalent is not None:
             self._replay_as(rule, equivalent, election)
+        if not self.reads_enabled:
+            self.reads_enabled = self._differs_if_disabled(rule, history, election)
         complete = election._complete  # noqa: SLF001 - the rule reads it as `Round.complete`
         return election, (digest, complete)
+
+    def _differs_if_disabled(self, rule: RuleModules, history: History, first: Election) -> bool:
+        try:
+            later = self._replay(rule, history._replace(was_enabled=False))
+        except (FaultError, RuleRejectedError):  # The latter if an earlier vote differs.
+            return True
+        is_latched = history.round == self._case.rounds
+        return later.gossip != first.gossip or (is_latched and later.enabled != first.enabled)
 
     def _replay_as(self, rule: RuleModules, history: History, expected: Election) -> Election:
         """Replay a history that must end with the same vote as `expected`."""
@@ -170,6 +184,7 @@ class CustomBoard:
         for function in rule.initial.caches:
             function.cache_clear()
         election = self._wiring.election(self._board, new_rule)
+        election.enabled = history.was_enabled
         for inputs, vote in reversed(earlier):
             try:
                 self._tick(election, inputs)

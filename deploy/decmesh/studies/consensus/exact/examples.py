@@ -20,8 +20,11 @@ def needs_tie(found: OutcomeResult) -> bool:
 
 
 def smallest_examples(found: OutcomeResult) -> tuple[Example, ...]:
-    """Return the patterns with the fewest lost frames. They have a tie only if that saves one."""
-    return (found.tied if needs_tie(found) else found.distinct).examples
+    """Return the smallest patterns. They have a tie or an earlier election only if that helps."""
+    first = (found.tied if needs_tie(found) else found.distinct).examples
+    if found.later and (not first or len(found.later.lost) < len(first[0].lost)):
+        return (found.later,)
+    return first
 
 
 def smallest_example(found: OutcomeResult) -> Example | None:
@@ -46,7 +49,7 @@ def board_names(case: ConsensusCase) -> list[str]:
 def winners(case: ConsensusCase, example: Example) -> list[int]:
     """Run a pattern that the search has verified, and return the enabled boards."""
     wiring, lost = Wiring(case), set(example.lost)
-    elections = [wiring.election(board) for board in range(case.boards)]
+    elections = wiring.elections(example.enabled_before)
     for round_ in range(case.rounds + 1):
         sent = [election.sent for election in elections]
         for board, links in enumerate(wiring.links(round_)):
@@ -64,6 +67,8 @@ def pattern_lines(case: ConsensusCase, example: Example) -> Iterator[str]:
     """Yield the urgencies, and then a line for each round that loses frames."""
     names = board_names(case)
     pairs = zip(names, example.urgencies, strict=True)
+    if (before := example.enabled_before) is not None:
+        yield f"enabled before: {', '.join(names[board] for board in before) or 'no board'}"
     yield "urgencies: " + ", ".join(f"{name} = {urgency:g}" for name, urgency in pairs)
     for round_, frames in groupby(example.lost, key=lambda frame: frame.round):
         arcs = (f"{names[frame.sender]} → {names[frame.receiver]}" for frame in frames)

@@ -20,7 +20,7 @@ from decmesh.plots.figures import STYLE
 from decmesh.plots.measured_axis import measured_axis
 from decmesh.plots.panel_grid import panel_grid
 from decmesh.plots.text_size import wrapped
-from decmesh.studies.consensus.exact.rows import NEVER, ExactRow
+from decmesh.studies.consensus.exact.rows import NEVER, NOT_AT_FIRST, ExactRow
 from decmesh.studies.consensus.graphs import GRAPHS
 from decmesh.studies.figure_files import save_figure
 
@@ -172,6 +172,8 @@ def _finding(row: ExactRow) -> str:
         return ""
     if isinstance(row.fewest_lost_if_tied, int):
         return "found only with equal urgencies"
+    if row.fewest_lost == NOT_AT_FIRST:
+        return NOT_AT_FIRST
     if row.fewest_lost == NEVER:
         return "never with distinct urgencies"
     return f"{row.fewest_lost} lost frame{'s' * (row.searched_losses != 1)}"

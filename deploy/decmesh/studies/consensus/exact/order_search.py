@@ -48,6 +48,8 @@ class OrderResult(NamedTuple):
     """The numbers of frames that elections have."""
     patterns: int
     states: int
+    winners: set[tuple[int, ...]]
+    """The sets of enabled boards with which it can end; empty if no rule has read them so far."""
 
 
 class StateGraph(NamedTuple):
@@ -69,10 +71,15 @@ class OrderSearch:
         self._moves = Moves(states, self._packing, budget)
         self._size = 1 + self._packing.counts_mask.bit_length() // limits.COUNT_BITS_PER_UNIT
 
-    def run(self, urgencies: Sequence[float], *, bursts: bool) -> tuple[OrderResult, StateGraph]:
-        """Search one order. Raises `BudgetExceededError`, and the errors of a custom rule."""
-        states = self._states
-        boards = [states.start(board, urgency) for board, urgency in enumerate(urgencies)]
+    def run(
+        self, urgencies: Sequence[float], enabled: tuple[int, ...] | None = None, *, bursts: bool
+    ) -> tuple[OrderResult, StateGraph]:
+        """Search one order, in the first election or after one that has `enabled` these boards.
+
+        Raises `BudgetExceededError`, and the errors of a custom rule.
+        """
+        states, start = self._states, Example(tuple(urgencies), (), enabled)
+        boards = states.start(urgencies, enabled)
         largest = max(states.gossip[state].best for state in boards)
         layer: Layer = {(_PENDING, 0, *boards): [1, 0]}
         tables: list[Integers] = []
@@ -86,7 +93,7 @@ class OrderSearch:
                 try:
                     moves = self._moves.of(key[2:], round_, self._packing.losses_left(pattern))
                 except MoveFailedError as error:
-                    raise self._failure(error, urgencies, pattern) from error
+                    raise self._failure(error, start, pattern) from error
                 head = self._agreement(key, largest), key[1] + sum([move.frames for move in moves])
                 self._expand((head, counts, pattern), moves, following)
                 if bursts:
@@ -96,14 +103,14 @@ class OrderSearch:
             layer = following
             visited += len(layer)
         failing = self._failing(layer, largest)
-        result = self._result(layer, failing, tuple(urgencies), visited)
+        result = self._result(layer, failing, start, visited)
         return result, StateGraph(tables, len(layer), failing)
 
-    def _failure(
-        self, error: MoveFailedError, urgencies: Sequence[float], earlier: int
-    ) -> PatternFailedError:
+    def _failure(self, error: MoveFailedError, start: Example, earlier: int) -> PatternFailedError:
         """Return the error of a rule, with the losses of the earlier rounds added."""
-        pattern = Pattern(urgencies, self._packing.unpack_pattern(earlier + error.pattern))
+        pattern = Pattern(
+            *start._replace(lost=self._packing.unpack_pattern(earlier + error.pattern))
+        )
         return PatternFailedError(str(error), pattern, self._states.case.topology.label)
 
     def _expand(
@@ -167,7 +174,7 @@ class OrderSearch:
         self,
         layer: Layer,
         failing: dict[Outcome, list[int]],
-        urgencies: tuple[float, ...],
+        start: Example,
         visited: int,
     ) -> OrderResult:
         packing, finals = self._packing, [(key[1], *entry) for key, entry in layer.items()]
@@ -178,9 +185,12 @@ class OrderSearch:
                 packed[finals[index][0]] += finals[index][1]
             counts[outcome] = {frames: packing.unpack_counts(n) for frames, n in packed.items()}
             smallest = min(finals[index][2] for index in indices)
-            examples[outcome] = Example(urgencies, packing.unpack_pattern(smallest))
+            examples[outcome] = start._replace(lost=packing.unpack_pattern(smallest))
         patterns = sum(packing.unpack_counts(sum(final[1] for final in finals)))
-        return OrderResult(counts, examples, {final[0] for final in finals}, patterns, visited)
+        frames, enabled = {final[0] for final in finals}, self._states.enabled
+        ends = layer if self._states.reads_enabled else ()
+        winners = {tuple(n for n, state in enumerate(key[2:]) if enabled[state]) for key in ends}
+        return OrderResult(counts, examples, frames, patterns, visited, winners)
 
     def _reserve_table(self, rows: int, tables: Sequence[Integers]) -> None:
         cells = rows << len(self._states.wiring.arcs)

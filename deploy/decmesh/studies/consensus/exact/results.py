@@ -32,6 +32,8 @@ class Example(NamedTuple):
 
     urgencies: tuple[float, ...]
     lost: tuple[LostFrame, ...]
+    enabled_before: tuple[int, ...] | None = None
+    """The winners of the previous election; None in the first."""
 
 
 class Interval(NamedTuple):
@@ -91,6 +93,8 @@ class OutcomeResult(NamedTuple):
     """With all urgencies equal. Sampling never ties, so this case has no probability."""
     risks: tuple[Risk, ...]
     """One for each requested loss, with distinct urgencies."""
+    later: Example | None = None
+    """A smallest pattern in a later election, if the rule reads the previous one's result."""
 
 
 class Scope(NamedTuple):
@@ -112,6 +116,10 @@ class Scope(NamedTuple):
     """The most lost frames in a searched pattern; None if the search is complete."""
     states: int
     """The network states after merging, summed over rounds and orders."""
+    reads_enabled: bool = False
+    """Whether the rule reads the previous result, so that every reachable one was searched too."""
+    drifts: bool = False
+    """Whether a later election had other winners than the search, which then does not cover it."""
 
     @property
     def is_complete(self) -> bool:

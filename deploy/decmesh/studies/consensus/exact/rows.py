@@ -11,11 +11,11 @@ from typing import NamedTuple
 
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.examples import pattern_lines, smallest_example
-from decmesh.studies.consensus.exact.results import ExactResult, Failures, Scope
+from decmesh.studies.consensus.exact.results import ExactResult, Example, Failures, Scope
 from decmesh.tabular.csv_file import write_csv_records
 
 CSV = "exact.csv"
-NEVER = "never"
+NEVER, NOT_AT_FIRST = "never", "not in the first election"
 PERIOD_S = 0.1
 """The default of `election.period_s`."""
 
@@ -33,9 +33,9 @@ class ExactRow(NamedTuple):
     outcome: str
     """`several winners`, `no winner` or `no agreement`."""
     never: bool
-    """Whether the search was complete and no pattern has the outcome, with or without a tie."""
+    """Whether the search was complete and no pattern has the outcome, in any searched case."""
     fewest_lost: int | str
-    """The fewest lost frames that cause the outcome, `never`, or `not with up to K`."""
+    """The fewest lost frames that cause the outcome, `never`, or the limit of the search."""
     fewest_lost_if_tied: int | str
     """The same if all urgencies are equal."""
     probability: float
@@ -72,9 +72,9 @@ def rows_of(result: ExactResult) -> Iterator[ExactRow]:
                 loss=loss,
                 burst_ms=burst_ms,
                 outcome=outcome.value,
-                never=scope.is_complete and example is None,
-                fewest_lost=_fewest_lost(found.distinct, scope),
-                fewest_lost_if_tied=_fewest_lost(found.tied, scope),
+                never=scope.is_complete and example is None and not scope.drifts,
+                fewest_lost=_fewest_lost(found.distinct, scope, found.later),
+                fewest_lost_if_tied=_fewest_lost(found.tied, scope, found.later),
                 probability=mean.high,
                 probability_min=mean.low,
                 worst_order=worst.high,
@@ -98,7 +98,9 @@ def write_csv(rows: Sequence[ExactRow], folder: Path) -> Path:
     return folder / CSV
 
 
-def _fewest_lost(failures: Failures, scope: Scope) -> int | str:
+def _fewest_lost(failures: Failures, scope: Scope, later: Example | None) -> int | str:
     if failures.fewest_lost is not None:
         return failures.fewest_lost
-    return NEVER if scope.is_complete else f"not with up to {scope.lost_max}"
+    if not scope.is_complete:
+        return f"not with up to {scope.lost_max}"
+    return NOT_AT_FIRST if later or scope.drifts else NEVER

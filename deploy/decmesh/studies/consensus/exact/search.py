@@ -3,6 +3,9 @@
 The complete search comes first. If it exceeds its budget, searches with up to 0, 1, 2, … lost
 frames share a second budget, and the last one that fits gives the result. Each of them also tries
 the boards with all urgencies equal.
+
+A rule that reads `Round.enabled` can act differently after the first election. It is therefore
+searched again after each set of winners that any searched election can end with.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -25,7 +28,7 @@ from decmesh.studies.consensus.exact.results import (
     Risk,
     Scope,
 )
-from decmesh.studies.consensus.exact.verification import Pattern, verify
+from decmesh.studies.consensus.exact.verification import Pattern, drifts, verify
 
 __all__ = ["check_size", "search"]
 
@@ -48,6 +51,7 @@ class _Attempt(NamedTuple):
     tied: OrderResult
     bursts: list[list[_Chances]]
     """By order and then by loss; empty for independent losses."""
+    later: list[OrderResult]
 
 
 def search(
@@ -80,11 +84,14 @@ def search(
                 _risk(outcome, loss, at_loss, attempt, scope)
                 for loss, *at_loss in zip(losses, *chances, strict=True)
             ),
+            next(iter(_failures(outcome, attempt.later, attempt.lost_max).examples), None),
         )
         for outcome in Outcome
     }
     examples = [e for o in outcomes.values() for e in (*o.distinct.examples, *o.tied.examples)]
+    examples += [found.later for found in outcomes.values() if found.later]
     verify(states, [Pattern(*example) for example in examples], scope.urgencies)
+    scope = scope._replace(drifts=drifts(states, scope.urgencies))
     progress.reach(1.0)
     return ExactResult(case, burst_ticks, scope, outcomes)
 
@@ -153,8 +160,24 @@ def _attempt(
         if chains:
             bursts.append([_burst_chances(graph, chain) for chain in chains])
         reach(number / len(orders))
-    tied, _ = searcher.run(urgencies[:1] * len(urgencies), bursts=False)
-    return _Attempt(lost_max, results, tied, bursts)
+    tie = urgencies[:1] * len(urgencies)
+    tied, _ = searcher.run(tie, bursts=False)
+    later = _later_elections(searcher, [*orders, tie]) if states.reads_enabled else []
+    return _Attempt(lost_max, results, tied, bursts, later)
+
+
+def _later_elections(
+    searcher: OrderSearch, orders: Sequence[tuple[float, ...]]
+) -> list[OrderResult]:
+    """Search the orders after every result that a series of elections can have."""
+    boards = tuple(range(len(orders[0])))
+    results, searched, pending = [], set[tuple[int, ...]](), {boards}
+    while pending:
+        searched.add(enabled := min(pending))
+        found = [searcher.run(order, enabled, bursts=False)[0] for order in orders]
+        pending = pending.union(*(result.winners for result in found)) - searched
+        results += found if enabled != boards else []
+    return results
 
 
 def _urgencies(case: ConsensusCase) -> tuple[float, ...]:
@@ -179,6 +202,7 @@ def _scope(states: BoardStates, attempt: _Attempt) -> Scope:
         patterns=sum(order.patterns for order in orders),
         lost_max=None if is_complete else attempt.lost_max,
         states=sum(order.states for order in orders),
+        reads_enabled=states.reads_enabled,
     )
 
 
@@ -204,7 +228,7 @@ def _independent_chances(
 
 def _failures(outcome: Outcome, orders: Sequence[OrderResult], lost_max: int) -> Failures:
     rows = [row for order in orders for row in order.counts.get(outcome, {}).values()]
-    length = 1 + min(lost_max, max(max(order.frames) for order in orders))
+    length = 1 + min(lost_max, max((max(order.frames) for order in orders), default=0))
     counts = tuple(sum(row[lost] for row in rows) for lost in range(length))
     examples = [order.examples[outcome] for order in orders if outcome in order.examples]
     fewest = min((len(example.lost) for example in examples), default=0)

@@ -16,7 +16,7 @@ from decmesh.studies.consensus.exact.examples import (
     smallest_example,
     winners,
 )
-from decmesh.studies.consensus.exact.results import ExactResult, Outcome
+from decmesh.studies.consensus.exact.results import ExactResult, Outcome, Scope
 from decmesh.studies.consensus.exact.rows import ExactRow, period_s, rows_of
 from decmesh.studies.labels import loss_label
 from decmesh.studies.tables import titled_table
@@ -37,7 +37,7 @@ def exact_report(
     """Yield the tables and lines. `folder` is the place of the scenarios."""
     for result in results:
         yield _table(result)
-        yield _wrapped(_extent(result))
+        yield _wrapped(" ".join((_extent(result), *_later_elections(result.scope))))
         own = {each.outcome: each for each in scenarios if each.case == result.case}
         for outcome in result.outcomes:
             yield from _pattern(result, outcome, own.get(outcome))
@@ -64,13 +64,16 @@ def _table(result: ExactResult) -> Table:
         first, *others = [row for row in rows if row.outcome == outcome]
         if result.scope.is_complete and found.distinct.example is None:
             loss = "any" if len(losses) > 1 else loss_label(first.loss)
-            table.add_row(outcome.value, str(first.fewest_lost), loss, "0", "0", "-")
+            fewest = str(first.fewest_lost).replace(" first", "\nfirst")
+            table.add_row(outcome.value, fewest, loss, "0", "0", "-")
         else:
             table.add_row(outcome.value, str(first.fewest_lost), *_risk_cells(first))
             for row in others:
                 table.add_row("", "", *_risk_cells(row))
         if needs_tie(found):
             table.add_row("  with a tie", str(first.fewest_lost_if_tied), "", "-", "-", "-")
+        if found.later and found.later == smallest_example(found):
+            table.add_row("  later on", str(len(found.later.lost)), "", "-", "-", "-")
     if PlainConsole(width=2 * COLUMNS).measure(table).maximum > COLUMNS:
         table.columns[-1].width, table.columns[-1].no_wrap = len("≥ 1.0e100"), False
     return table
@@ -134,6 +137,19 @@ def _extent(result: ExactResult) -> str:
         f"{patterns} patterns that lose up to {scope.lost_max} of {frames} were tried, {orders}."
         " The upper bounds count every other pattern as a failure."
     )
+
+
+def _later_elections(scope: Scope) -> Iterator[str]:
+    if scope.reads_enabled:
+        yield (
+            "The rule reads now.enabled, so they were also tried after every possible result."
+            " The probabilities are those of the first election."
+        )
+    if scope.drifts:
+        yield (
+            "The rule keeps state or reads the time, so later elections can have other winners."
+            " Omit --exact to sample them."
+        )
 
 
 def _pattern(

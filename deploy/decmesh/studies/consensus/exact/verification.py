@@ -17,7 +17,7 @@ from decmesh.studies.consensus.exact.custom_board import (
     RuleRejectedError,
     rejection,
 )
-from decmesh.studies.consensus.rule_network import ProtocolFailedError
+from decmesh.studies.consensus.rule_network import ProtocolFailedError, Wiring
 from module_agent.firmware.controller import FaultError
 from module_agent.firmware.election.epochs import ReceivedGossip
 
@@ -32,6 +32,8 @@ class Pattern(NamedTuple):
     """One urgency per board."""
     lost: Collection[tuple[int, int, int]]
     """The lost frames: the round that would consume each (1 to R), its sender and its receiver."""
+    enabled_before: Collection[int] | None = None
+    """The winners of the previous election; None in the first."""
 
 
 class PatternFailedError(ProtocolFailedError):
@@ -46,6 +48,9 @@ class PatternFailedError(ProtocolFailedError):
             f"round {round_}: {label(sender)} → {label(receiver)} lost"
             for round_, sender, receiver in sorted(pattern.lost)
         )
+        if pattern.enabled_before is not None:
+            before = ", ".join(map(label, pattern.enabled_before)) or "no board"
+            urgencies += f"; enabled before: {before}"
         super().__init__(f"{line}; pattern: urgencies {urgencies}; {lost or 'no frame lost'}")
         self.pattern = pattern
 
@@ -59,6 +64,46 @@ def verify(states: BoardStates, examples: Iterable[Pattern], urgencies: Sequence
     if states.case.variant.protocol.source is not None:
         for pattern in chain(examples, _random_patterns(states, urgencies)):
             _replay(states, pattern)
+
+
+def drifts(states: BoardStates, urgencies: Sequence[float]) -> bool:
+    """Return whether a series of elections on the same boards has other winners than the search.
+
+    The rule then keeps state between elections or reads their number. Raises `ProtocolFailedError`.
+    """
+    case, wiring = states.case, states.wiring
+    if case.variant.protocol.source is None:
+        return False
+    elections = wiring.elections()
+    for epoch, pattern in enumerate(_random_patterns(states, urgencies)):
+        enabled = [board for board, election in enumerate(elections) if election.enabled]
+        searched = states.start(pattern.urgencies, enabled if states.reads_enabled else None)
+        for round_ in range(case.rounds + 1):
+            arriving, sent = _arriving(wiring, pattern, round_), [each.sent for each in elections]
+            searched = _following(states, searched, arriving) if round_ else searched
+            for board, election in enumerate(elections):
+                senders, tick = wiring.senders[board], epoch * case.period_ticks + round_
+                received = [ReceivedGossip(n, sent[senders[n]]) for n in arriving[board]]
+                links = wiring.links(round_)[board]
+                try:
+                    election.tick(tick, pattern.urgencies[board], received, links)
+                except FaultError as fault:
+                    raise wiring.failure(fault, board, epoch, round_) from fault
+        if [each.enabled for each in elections] != [states.enabled[state] for state in searched]:
+            return True
+    return False
+
+
+def _arriving(wiring: Wiring, pattern: Pattern, round_: int) -> list[list[int]]:
+    """Return the links of each board on which a frame arrives."""
+    return [
+        [
+            n
+            for n in links
+            if round_ and (round_, wiring.senders[board][n], board) not in pattern.lost
+        ]
+        for board, links in enumerate(wiring.links(round_))
+    ]
 
 
 def _random_patterns(states: BoardStates, urgencies: Sequence[float]) -> Iterator[Pattern]:
@@ -79,17 +124,13 @@ def _random_patterns(states: BoardStates, urgencies: Sequence[float]) -> Iterato
 def _replay(states: BoardStates, pattern: Pattern) -> None:
     """Run a pattern on new boards and on the cached states, and compare them in each round."""
     case, wiring = states.case, states.wiring
-    elections = [wiring.election(board) for board in range(case.boards)]
+    elections = wiring.elections(pattern.enabled_before)
     searched: list[int] = []
     for round_ in range(case.rounds + 1):
-        links = wiring.links(round_)
-        arriving = [
-            [n for n in links[board] if round_ and (round_, senders[n], board) not in pattern.lost]
-            for board, senders in enumerate(wiring.senders)
-        ]
+        links, arriving = wiring.links(round_), _arriving(wiring, pattern, round_)
         try:
             if round_ == 0:
-                searched = [states.start(*item) for item in enumerate(pattern.urgencies)]
+                searched = states.start(pattern.urgencies, pattern.enabled_before)
             else:
                 searched = _following(states, searched, arriving)
         except ProtocolFailedError as error:

@@ -92,7 +92,7 @@ def explore(states):
     """Return the votes and y of all final network states."""
     case, senders = states.case, states.wiring.senders
     orders = permutations(URGENCIES[: case.boards])
-    layer = {tuple(map(states.start, range(case.boards), order)) for order in orders}
+    layer = {tuple(states.start(order, None)) for order in orders}
     for _ in range(case.rounds):
         following = set()
         for network in sorted(layer):

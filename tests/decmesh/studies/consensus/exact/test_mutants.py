@@ -77,7 +77,7 @@ def test_a_mutant_is_found(mutant, change, rounds, outcome, fewest):
     single = mutant(*change, rounds)
     failures = search(single, []).outcomes[outcome].distinct
     assert failures.fewest_lost == fewest
-    assert outcome in BruteForce(single).run(*failures.example)[0]
+    assert outcome in BruteForce(single).run(*failures.example[:2])[0]
 
 
 def test_a_mutant_that_cannot_break_ties_is_found_with_equal_urgencies(mutant):
@@ -90,4 +90,4 @@ def test_a_rule_that_raises_is_reported_with_its_pattern(mutant):
     single = mutant("max([self.best, *now.heard])", "max(now.heard) if now.number else self.best")
     with pytest.raises(PatternFailedError, match="board 0, epoch 0, round 1") as failure:
         search(single, [])
-    assert failure.value.pattern == ((0.1, 0.2, 0.3), ((1, 1, 0),))
+    assert failure.value.pattern == ((0.1, 0.2, 0.3), ((1, 1, 0),), None)

@@ -126,7 +126,7 @@ def test_the_search_equals_brute_force(named, protocol, graph, boards, rounds):
                 assert {k: n for k, n in enumerate(failures.counts) if n} == by_lost
                 assert failures.fewest_lost == min(by_lost, default=None)
                 for example in failures.examples:
-                    outcomes, sent = brute.run(*example)
+                    outcomes, sent = brute.run(example.urgencies, example.lost)
                     assert outcome in outcomes
                     assert sent.issuperset(example.lost)
 
