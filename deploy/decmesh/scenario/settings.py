@@ -7,6 +7,7 @@
     event.push.force_n=40                 every event of this type
     link.loss=0.2                         all links
     link.knee-hip.delay_ms=5              one link
+    tolerate.sensor hip.imu=1s            a claim; the names of its parts are not split at dots
 
 List entries can also be selected by their index, from 0: `board.2.imu=true`. A link setting appends
 a `[[link]]` table, so it takes priority over those in the file.
@@ -220,6 +221,8 @@ def _stored_path(tree: dict[str, Any], key: str) -> list[str]:
     """Split a key. That of one side or of a holder leads to `[body.board]`."""
     path, boards = key.split("."), tree.get("board")
     match path:
+        case ["tolerate", kind, *_] if " " in kind:  # The name of a sensor contains a dot.
+            return ["tolerate", key.partition(".")[2].strip("\"'")]
         case ["board", joint, _, *_] if "body" in tree and is_one_of_two_legs(joint):
             entries = boards if isinstance(boards, list) else []
             if not any(isinstance(e, dict) and e.get("joint") == joint for e in entries):

@@ -44,26 +44,33 @@ class ClaimVerdicts:
         return self._results[test]
 
     def _with_extension(self, result: ClaimResult, test: ClaimTest) -> ClaimResult:
-        """Extend one trial if all have passed. Raises `StoppedError` if it is interrupted."""
-        if result.status != "holds":
-            self._execution.runner.expect_extensions(-1)
-            return result
-        plan = test.least_settled(self._budget)
-        extended = self._execution.extend(plan)
-        result = result._replace(followed_s=extended.followed_s)
-        if extended.outcome.failed:
-            finding = self._execution.findings.extended(test.claim, plan, extended)
-            return result._replace(status="fails", finding=finding)
-        if extended.undecided:
-            reason = f"with {'; '.join(describe_plan(plan, self._tick_s))}, {extended.undecided}"
-            return result._replace(status="unconfirmed", undecided=reason)
+        """Extend trials until one fails, if all have passed. Raises `StoppedError`."""
+        plans = test.least_settled(self._budget) if result.status == "holds" else []
+        pending = len(test.lasting)
+        for plan in plans:
+            extended = self._execution.extend(plan)
+            pending -= 1
+            if extended.outcome.failed:
+                finding = self._execution.findings.extended(test.claim, plan, extended)
+                result = result._replace(
+                    status="fails", finding=finding, followed_s=extended.followed_s, undecided=None
+                )
+                break
+            result = result._replace(followed_s=max(extended.followed_s, result.followed_s or 0.0))
+            if extended.undecided and not result.undecided:
+                faults = "; ".join(describe_plan(plan, self._tick_s))
+                reason = f"with {faults}, {extended.undecided}"
+                result = result._replace(status="unconfirmed", undecided=reason)
+        self._execution.runner.expect_extensions(-pending)
         return result
 
     def _with_coverage(self, result: ClaimResult, test: ClaimTest) -> ClaimResult:
         plans = [plan for plan in test.plans if plan not in test.rested]
         outcomes = [self._budget.outcomes[plan] for plan in plans]
         limit = test.space.limit
-        if test.claim.unit in ("duration", "time"):
+        if test.claim.is_permanent:
+            limit = test.claim.limit
+        elif test.claim.unit in ("duration", "time"):
             limit = seconds(limit, self._tick_s)
         return result._replace(
             tested_limit=limit if any(map(test.space.is_at_limit, plans)) else None,

@@ -1,5 +1,6 @@
 """The results of the searches as tables, with a scenario file for every failure."""
 
+import re
 from collections.abc import Callable
 
 from decmesh.tabular.confidence import clopper_pearson
@@ -21,6 +22,7 @@ from decmesh.tolerance.searches.results import (
     Outage,
     SearchResult,
     ToleranceRow,
+    untested_claim,
 )
 from decmesh.tolerance.trials.budget import Budget
 from decmesh.tolerance.trials.extended_trial import ExtendedResult
@@ -49,7 +51,7 @@ class Findings:
         """Write the scenario of a claim's plan that fails as an extended trial."""
         ticks = self._subject.failure_ticks(plan, result.followed_s)
         text = self._subject.file_text(plan, self._folder.path, ticks)
-        return self._write(f"claim-{claim.kind}", plan, result.outcome, text)
+        return self._write(_file_stem(claim), plan, result.outcome, text)
 
     def _write(self, name: str, plan: Plan, outcome: TrialResult, text: str) -> Finding:
         faults = describe_plan(plan, self._subject.tick_s)
@@ -125,16 +127,13 @@ class Findings:
 
     def claim(self, test: ClaimTest, budget: Budget) -> ClaimResult:
         """Return the verdict on a claim, with the shortest of its failures."""
-        (kind, limit, text), outcomes = test.claim, budget.outcomes
-        plan = min(test.failures, key=lambda plan: [f.ticks for f in plan.faults], default=None)
-        return ClaimResult(
-            claim=text,
-            kind=kind,
-            limit=limit,
+        outcomes = budget.outcomes
+        plan = min(test.failures, key=_durations, default=None)
+        return untested_claim(test.claim)._replace(
             status=test.status,
             runs=len(test.plans) - len(test.rested),
             runs_to_confirm=len(test.required),
-            finding=plan and self.save(f"claim-{kind}", plan, outcomes[plan]),
+            finding=plan and self.save(_file_stem(test.claim), plan, outcomes[plan]),
             unrecovered=sum(outcomes[plan].undecided for plan in test.plans),
             impossible=test.missing_targets,
             rested=len(test.rested),
@@ -162,3 +161,14 @@ class Findings:
             findings=findings,
             rested=len(search.plans) - plans,
         )
+
+
+def _durations(plan: Plan) -> list[tuple[bool, int]]:
+    """Return a sort key that puts an outage that ends before a permanent one."""
+    return [(fault.lasting, fault.ticks) for fault in plan.faults]
+
+
+def _file_stem(claim: Claim) -> str:
+    """Name the finding of a claim, e.g. `claim-sensor-any-imu` for `sensor *.imu`."""
+    words = re.findall(r"\w+", (claim.parts or "").replace("*", "any"))
+    return "-".join(["claim", claim.kind, *words])

@@ -47,7 +47,13 @@ from decmesh.tolerance.searches.claim_spaces import claim_space
 from decmesh.tolerance.searches.combinations import CombinationSearch
 from decmesh.tolerance.searches.limit_search import LimitSearch
 from decmesh.tolerance.searches.loss import RATES
-from decmesh.tolerance.searches.results import ClaimResult, Failure, SearchResult, StressResult
+from decmesh.tolerance.searches.results import (
+    ClaimResult,
+    Failure,
+    SearchResult,
+    StressResult,
+    untested_claim,
+)
 from decmesh.tolerance.searches.untested import (
     LINKS,
     FaultType,
@@ -168,8 +174,8 @@ class StressTest:
             baseline = execution.runner.run_fault_free()
         if baseline is None or baseline.failed:
             claims = [
-                ClaimResult(text, kind, limit, "unconfirmed", complete=baseline is not None)
-                for kind, limit, text in self.options.claims
+                untested_claim(claim)._replace(complete=baseline is not None)
+                for claim in self.options.claims
             ]
             if baseline is None:
                 pairs = zip(claims, self._claims, strict=True)
@@ -273,7 +279,7 @@ class StressTest:
         late_failure = partial(self._late_failure, execution)
         verdicts = ClaimVerdicts(budget, execution, self.subject.tick_s, on_claim, late_failure)
         decide = verdicts.decide
-        execution.runner.expect_extensions(sum(bool(test.lasting) for test in tests))
+        execution.runner.expect_extensions(sum(len(test.lasting) for test in tests))
         with execution.until_stopped():
             drive(refute_claims(tests, budget, times, decide), execution.run)
 

@@ -1,9 +1,9 @@
-"""Claims of the form `KIND=LIMIT`: the kinds of faults, and the units of their limits."""
+"""Claims of the form `KIND [PARTS]=LIMIT`: the kinds of faults, and the units of their limits."""
 
 import re
 from collections.abc import Callable, Mapping
 from functools import partial
-from math import degrees, isfinite
+from math import degrees, inf, isfinite
 from typing import Literal, NamedTuple
 
 from decmesh.failure import FailedError
@@ -24,6 +24,10 @@ Unit = Literal[
     "duration", "time", "probability", "share", "force",
     "angle", "rate", "acceleration", "torque", "torque rate", "length", "speed",
 ]  # fmt: skip
+PERMANENT = "permanent"
+"""The limit of an outage that never ends."""
+HEALING_S = 1.0
+"""A permanent claim includes outages of up to this duration, because a heal can do harm too."""
 
 
 class ClaimError(FailedError):
@@ -96,6 +100,16 @@ class ClaimTraits(NamedTuple):
     def impairment_traits(self) -> ImpairmentTraits | None:
         """The properties of its impairment."""
         return IMPAIRMENT_KINDS[self.impairment] if self.impairment else None
+
+    @property
+    def has_parts(self) -> bool:
+        """Whether a claim can select parts. The other faults hit all links at once."""
+        return any(not fault.has_one_target for fault in self.fault_traits)
+
+    @property
+    def can_be_permanent(self) -> bool:
+        """Whether its faults are single outages."""
+        return self.unit == "duration" and not any(fault.repeats for fault in self.fault_traits)
 
 
 def _timed(unit: Unit, *faults: str) -> ClaimTraits:
@@ -173,9 +187,11 @@ class Claim(NamedTuple):
 
     kind: str
     limit: float
-    """In SI units with angles in degrees, or a share from 0 to 1."""
+    """In SI units with angles in degrees, or a share from 0 to 1. Infinite if `is_permanent`."""
     text: str
     """The claim as the user wrote it."""
+    parts: str | None = None
+    """A pattern for the names of its parts; None for all parts."""
 
     @property
     def traits(self) -> ClaimTraits:
@@ -187,28 +203,53 @@ class Claim(NamedTuple):
         """The meaning of the limit."""
         return self.traits.unit
 
+    @property
+    def is_permanent(self) -> bool:
+        """Whether it includes outages that never end."""
+        return self.limit == inf
+
+    @property
+    def finite_limit(self) -> float:
+        """The limit, or for a permanent claim that of its outages that end."""
+        return HEALING_S if self.is_permanent else self.limit
+
 
 def parse_claim(text: str) -> Claim:
-    """Parse e.g. `cut=100ms`. Raises `FailedError`."""
-    name, equals, limit = (part.strip() for part in plain_syntax(text).partition("="))
+    """Parse e.g. `cut=100ms` or `unplug left_*=permanent`. Raises `FailedError`."""
+    key, equals, limit = (part.strip() for part in plain_syntax(text).partition("="))
     if not equals:
         raise invalid_claim(text, "expected KIND=LIMIT, e.g. cut=100ms or loss=20%")
+    key = " ".join(key.split())
+    name, _, parts = key.partition(" ")
     if (kind := ALIASES.get(name, name)) not in KINDS:
         raise invalid_claim(text, f"unknown kind of fault {name!r}; {_kind_hint(name)}")
-    scale = SCALES[KINDS[kind].unit]
+    if parts and not KINDS[kind].has_parts:
+        raise invalid_claim(text, f"{name} hits all links at once; remove {parts!r}")
+    return Claim(kind, _parse_limit(limit, KINDS[kind], key, text), f"{key}={limit}", parts or None)
+
+
+def _parse_limit(limit: str, traits: ClaimTraits, key: str, text: str) -> float:
+    scale = SCALES[traits.unit]
+    example = f"{key}={scale.example}"
+    if limit == PERMANENT and traits.can_be_permanent:
+        return inf
+    if limit == PERMANENT:
+        problem = f"only a cut or an outage of a board, sensor or motor can be {PERMANENT}"
+        raise invalid_claim(text, f"{problem}; give a limit, e.g. {example}")
+    if traits.can_be_permanent:
+        example += f" or {key}={PERMANENT}"
     try:
         value = float(f"{scale.parse(limit):.12g}")
     except ValueError as error:
-        problem = f"invalid limit {limit!r}; expected e.g. {name}={scale.example}"
-        raise invalid_claim(text, problem) from error
-    if KINDS[kind].unit == "share":
+        raise invalid_claim(text, f"invalid limit {limit!r}; expected e.g. {example}") from error
+    if traits.unit == "share":
         valid, allowed = 0.0 <= value < 1.0, "from 0% to less than 100%"
     else:
         valid, allowed = 0.0 < value <= scale.highest, f"above 0 and up to {scale.highest_text}"
     if not (valid and isfinite(value)):
-        fix = f"use a value {allowed}, e.g. {name}={scale.example}"
+        fix = f"use a value {allowed}, e.g. {example}"
         raise invalid_claim(text, f"the limit is out of range; {fix}")
-    return Claim(kind, value, f"{name}={limit}")
+    return value
 
 
 def _kind_hint(name: str) -> str:

@@ -32,7 +32,7 @@ class Part:
     disturbs: bool
     """Whether a fault can move a body at rest. Others only take something from its control."""
     lengthens_follow_up: bool
-    """Whether a lasting fault needs the follow-up of a lost motor."""
+    """Whether a lasting fault needs the follow-up of a lost motor or board."""
 
 
 LINK = Part(
@@ -41,7 +41,7 @@ LINK = Part(
 )  # fmt: skip
 BOARD = Part(
     name="board", is_protected=False, has_ending_command=True,
-    removes_board=True, disturbs=False, lengthens_follow_up=False,
+    removes_board=True, disturbs=False, lengthens_follow_up=True,
 )  # fmt: skip
 SENSOR = Part(
     name="sensor", is_protected=True, has_ending_command=False,

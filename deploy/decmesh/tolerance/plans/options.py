@@ -70,7 +70,7 @@ class StressOptions(NamedTuple):
     def fault_limit_s(self) -> float:
         """`longest_s`, its default, or the longest fault of a claim."""
         if self.claims:
-            durations_s = (claim.limit for claim in self.claims if claim.unit == "duration")
+            durations_s = (each.finite_limit for each in self.claims if each.unit == "duration")
             return max(durations_s, default=PUSH_S)
         return self.longest_s or (COMBINED_FAULT_S if self.combines else OUTAGE_S)
 

@@ -7,7 +7,7 @@ and the file of a finding, so the file shows the same failure.
 from collections.abc import Iterable, Iterator, Sequence
 from copy import deepcopy
 from functools import cached_property
-from math import ceil
+from math import ceil, inf
 from pathlib import Path
 from typing import Any
 
@@ -208,7 +208,9 @@ class Subject:
     def _meets_absence(self, fault: Fault, plan: Plan) -> bool:
         """Return whether a fault would hit an absent board, or unplug one twice."""
         unplugs = fault.target.traits.part.removes_board
-        end_tick = self._busy_until(fault) if unplugs else fault.start_tick
+        end_tick: float = fault.start_tick
+        if unplugs:
+            end_tick = inf if fault.lasting else self._busy_until(fault)
         absences = [span for board in fault.target.boards for span in self._absences(board)]
         if unplugs:
             absences += [  # Even a redundant plug in the scenario would end the outage.
@@ -258,7 +260,7 @@ class Subject:
 
     def _busy_until(self, fault: Fault) -> int:
         """Return the tick by which a fault has ended and a replugged board has started."""
-        if not fault.target.traits.part.removes_board:
+        if fault.lasting or not fault.target.traits.part.removes_board:
             return fault.end_tick
         return fault.end_tick + self._start_up_ticks(fault.target.boards[0])
 

@@ -2,7 +2,7 @@
 
 A claim holds only if all its required runs were possible, fitted the budget and passed, none of
 them only in exact rest. The first failure decides a claim, which then gets no more runs. If the
-fault lasts, the `least_settled` run must also pass as an `ExtendedTrial`.
+fault lasts, the `least_settled` runs must also pass as an `ExtendedTrial`.
 """
 
 from collections.abc import Callable, Iterable
@@ -31,8 +31,8 @@ class ClaimTest:
         self.required = space.required()
         self.missing_targets = space.missing_targets(self.required)
         """The targets that can never have a fault at the limit in this scenario."""
-        self.lasting = [plan for plan in self.required if not plan.ends and space.is_at_limit(plan)]
-        """The plans of which one must be extended; empty if the faults end."""
+        self.lasting = _lasting_groups(filter(space.is_at_limit, self.required), claim)
+        """The groups of plans of which one each must be extended; none if the faults end."""
         self.plans: list[Plan] = []
         """The plans that have been run."""
         self.failures: list[Plan] = []
@@ -63,9 +63,13 @@ class ClaimTest:
         chosen = first_plans(filter(self.space.is_at_limit, self.required), times)
         return [list(filter(None, plans)) for plans in zip_longest(*chosen)]
 
-    def least_settled(self, budget: Budget) -> Plan:
-        """Return the `lasting` plan to extend, once all of them have passed."""
-        return max(self.lasting, key=lambda plan: budget.outcomes[plan].sway_rank)
+    def least_settled(self, budget: Budget) -> list[Plan]:
+        """Return the `lasting` plans to extend, the least settled first, once all have passed."""
+
+        def rank(plan: Plan) -> tuple[float, ...]:
+            return budget.outcomes[plan].sway_rank
+
+        return sorted((max(plans, key=rank) for plans in self.lasting), key=rank, reverse=True)
 
     def collect(self, budget: Budget) -> None:
         """Record those of the requested plans that have an outcome."""
@@ -74,6 +78,16 @@ class ClaimTest:
         self.rested.update(plan for plan in done if budget.outcomes[plan].rested)
         self.requested = [plan for plan in self.requested if plan not in budget.outcomes]
         self.plans += done
+
+
+def _lasting_groups(at_limit: Iterable[Plan], claim: Claim) -> list[list[Plan]]:
+    """Group the lasting faults. Each permanent outage leaves a robot with different dynamics."""
+    groups: dict[object, list[Plan]] = {}
+    for plan in at_limit:
+        if not plan.ends:
+            outage = (plan.faults[0].target, plan.faults[0].value) if claim.is_permanent else None
+            groups.setdefault(outage, []).append(plan)
+    return list(groups.values())
 
 
 def _run(batches: dict[ClaimTest, list[Plan]], budget: Budget) -> Search[None]:

@@ -8,6 +8,8 @@ too. A fault with a start time is confirmed for each of its targets separately, 
 3. `SAMPLES` faults of evenly spread severity, at independent, uniformly random times;
 4. very mild faults, of a half, a quarter, ... of the limit.
 
+In a permanent claim, the faults at the limit never end, and the others last up to `HEALING_S`.
+
 If 5 % of a target's faults fail, step 3 alone finds one with 95 % probability. Steps of severity
 only raise that probability, by the inequality of arithmetic and geometric means. A test passes only
 if all targets and claims do, so their number needs no correction.
@@ -39,6 +41,7 @@ from decmesh.tolerance.plans.faults import (
     targets_of,
 )
 from decmesh.tolerance.plans.kinds import IMPAIRMENT_KINDS
+from decmesh.tolerance.plans.row_selection import claimed_targets
 from decmesh.tolerance.plans.start_times import StartTimes, early_starts, moved_to, round_starts
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.loss import CONFIDENCE, FAILURE_PROBABILITY
@@ -94,6 +97,8 @@ class TimedSpace:
     targets: list[Target]
     limit: float
     """In ticks, for a duration or a delay."""
+    is_permanent: bool = False
+    """Whether an outage of severity 1 never ends. `limit` then applies to the milder ones."""
 
     def required(self) -> list[Plan]:
         """Return the plans that confirm the claim, in an order that varies target and step."""
@@ -111,15 +116,16 @@ class TimedSpace:
     def is_at_limit(self, plan: Plan) -> bool:
         """Return whether a plan of this space has the highest severity."""
         (fault,) = plan.faults
+        if self.is_permanent:
+            return fault.lasting
         return (abs(fault.amount) if fault.target.traits.has_size else fault.ticks) == self.limit
 
     def missing_targets(self, plans: list[Plan]) -> list[str]:
         """Return the targets for which none of the plans has a fault at the limit."""
-        faults = (plan.faults[0] for plan in plans)
         tested = {
-            fault.target
-            for fault in faults
-            if fault.target.traits.has_size or fault.ticks == self.limit
+            plan.faults[0].target
+            for plan in plans
+            if plan.faults[0].target.traits.has_size or self.is_at_limit(plan)
         }
         missing = (target for target in self.targets if target not in tested)
         return list(dict.fromkeys(f"{target.kind} {target.name}" for target in missing))
@@ -197,7 +203,8 @@ class TimedSpace:
         sign = variant if isinstance(variant, float) else 1.0
         match value := target.traits.value:
             case "none" | "fault type":
-                fault = Fault(target, start_tick, _steps(severity, limit), variant)
+                timed = Fault(target, start_tick, _steps(severity, limit), variant)
+                fault = lasting(variant) if self.is_permanent and severity == 1.0 else timed
             case "period":
                 shortest, longest = _flap_periods(tick_s)
                 ticks = shortest + _steps(severity, limit - shortest)
@@ -231,19 +238,23 @@ def claim_space(claim: Claim, subject: Subject) -> ClaimSpace:
     impairment = traits.impairment_traits
     if not (has_links(scenario) if impairment else targets):
         raise invalid_claim(claim.text, "this robot has no part with such faults; remove the claim")
+    targets = claimed_targets(targets, claim, scenario.joints)
     if impairment and impairment.has_bursts and shortens_bursts(scenario):
         raise invalid_claim(claim.text, f"{SHORTER_BURSTS}; test this claim without the trace")
     if any(fault.needs_torque_limit for fault in traits.fault_traits):
-        _require_torque_limits(claim, scenario)
+        _require_torque_limits(claim, scenario, targets)
     if claim.unit in ("duration", "time"):
         limit = _limit_ticks(claim, scenario)
     if traits.impairment:
         return ImpairmentSpace(traits.impairment, limit)
-    return TimedSpace(subject, targets, limit)
+    return TimedSpace(subject, targets, limit, claim.is_permanent)
 
 
-def _require_torque_limits(claim: Claim, scenario: Scenario) -> None:
+def _require_torque_limits(claim: Claim, scenario: Scenario, targets: list[Target]) -> None:
+    named = {board for target in targets for board in target.boards}
     for board, joint in enumerate(scenario.joints):
+        if claim.parts and board not in named:
+            continue
         commands = (event.command for event in scenario.events)
         if (limit_nm := default_limit_nm(scenario, board, commands)) is not None:
             problem = (
@@ -256,7 +267,7 @@ def _require_torque_limits(claim: Claim, scenario: Scenario) -> None:
 def _limit_ticks(claim: Claim, scenario: Scenario) -> float:
     """Return a time in ticks. With `network.ready_ms`, a delay keeps its fraction of a tick."""
     tick_s, timing = scenario.run.tick_s, LinkTiming.of(scenario)
-    ticks = floor(round(claim.limit / tick_s, 6))
+    ticks = floor(round(claim.finite_limit / tick_s, 6))
     if claim.unit == "time":
         ticks = timing.late_ticks(1e3 * claim.limit)
         if timing.ready_ms is not None and ticks <= DELAY_TICKS_MAX:

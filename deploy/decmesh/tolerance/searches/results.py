@@ -6,6 +6,7 @@ from typing import Any, Literal, NamedTuple
 
 from decmesh.tabular.brief_repr import all_fields, brief_repr
 from decmesh.tabular.json_types import to_json_types
+from decmesh.tolerance.plans.claims import Claim
 from decmesh.tolerance.plans.kinds import FAULT_KINDS
 from decmesh.tolerance.searches.loss import LossPoint
 
@@ -117,7 +118,9 @@ class ClaimResult(NamedTuple):
     kind: str
     """Its kind of fault."""
     limit: float
-    """Its limit in SI units with angles in degrees, or as a share from 0 to 1."""
+    """Its limit in SI units with angles in degrees, or as a share from 0 to 1.
+
+    That of a `permanent` claim is infinite, and `null` in JSON."""
     status: ClaimStatus
     """`unconfirmed` if no run failed, but too few runs count, the scenario itself falls later, or
     the claim is `undecided`."""
@@ -142,9 +145,19 @@ class ClaimResult(NamedTuple):
     complete: bool = True
     """False if the test was stopped before this claim was decided."""
     followed_s: float | None = None
-    """For a lasting fault, the length of the follow-up that one run got after all had passed."""
+    """For a lasting fault, the longest follow-up that a run got after all had passed."""
     undecided: str | None = None
     """The reason if that follow-up has neither passed nor failed."""
+    parts: str | None = None
+    """The pattern that names its parts, e.g. `left_*`; None for all parts."""
+    permanent: bool = False
+    """Whether it includes outages that never end."""
+
+
+def untested_claim(claim: Claim) -> ClaimResult:
+    """Return the result of a claim before its first run."""
+    result = ClaimResult(claim.text, claim.kind, claim.limit, "unconfirmed")
+    return result._replace(parts=claim.parts, permanent=claim.is_permanent)
 
 
 class SearchResult(NamedTuple):

@@ -1,6 +1,6 @@
 """The results of claims in words, shared by the terminal, the page and the JUnit file."""
 
-from decmesh.tolerance.plans.claims import KINDS, Unit
+from decmesh.tolerance.plans.claims import HEALING_S, KINDS, Unit
 from decmesh.tolerance.searches.loss import CONFIDENCE, FAILURE_PROBABILITY
 from decmesh.tolerance.searches.results import ClaimResult, StressResult
 from decmesh.tolerance.views.result_text import duration, failure_kinds, percent
@@ -48,9 +48,13 @@ def claim_result(claim: ClaimResult) -> str:
 
 
 def _coverage(claim: ClaimResult) -> str:
-    text = "" if claim.tested_limit is None else f" {_range(claim.kind, claim.tested_limit)}"
+    if claim.permanent:
+        text, followed = f", permanent or up to {duration(HEALING_S)}", "some followed up for"
+    else:
+        text = "" if claim.tested_limit is None else f" {_range(claim.kind, claim.tested_limit)}"
+        followed = "one of them followed up for"
     if claim.followed_s:
-        text += f", one of them followed up for {duration(claim.followed_s)}"
+        text += f", {followed} {duration(claim.followed_s)}"
     if claim.unrecovered:
         text += f"; {claim.unrecovered:,} ended away from the fault-free motion"
     elections = election_text(claim.failed_elections, claim.elections)
