@@ -9,7 +9,7 @@ from typing import Any
 
 ALLOW, TOLERATE = "allow", "tolerate"
 TOP_LEVEL_KEYS = ALLOW, "require", "extends", "description", "event"
-ENTRIES_MAX, LENGTH_MAX = 100, 60
+ENTRIES_MAX, LENGTH_MAX = 100, 200
 LINK_CLAIM = 'loss = "5%"    # random loss on every link'
 BODY_CLAIM = 'push = "10N"   # a push of 0.1 s, at any time'
 """The default bodies of `new` pass these. No cut is suggested, because one of 5 ms during their
@@ -36,13 +36,13 @@ def misplaced_key(key: str, value: object) -> str | None:
         return f"{key} is a top-level key; move it above the first table"
     if key == "election":
         return "all boards run the same election, so set it at the top level"
-    if isinstance(value, str) and key in NAMED_KINDS:
+    if isinstance(value, str) and key.partition(" ")[0] in NAMED_KINDS:
         return f"a claim needs the line [{TOLERATE}] above it"
     return None
 
 
 def checked_claims(table: object) -> dict[str, str]:
-    """Return the limits of a `[tolerate]` table, as text by kind. Raises ValueError."""
+    """Return the limits of a `[tolerate]` table, as text by key. Raises ValueError."""
     if table is False:
         return {}
     if not isinstance(table, dict):
@@ -53,6 +53,11 @@ def checked_claims(table: object) -> dict[str, str]:
     for kind, limit in table.items():
         if kind in TOP_LEVEL_KEYS:
             raise ValueError(misplaced_key(kind, limit))
+        if isinstance(limit, dict):
+            raise ValueError(  # noqa: TRY004
+                f"{kind:.40} is a table and not a valid claim; to name a part, quote the whole key,"
+                ' e.g. "sensor hip.imu" = "10ms"'
+            )
         is_scalar = isinstance(limit, str | int | float) and limit is not True
         if not is_scalar or len(f"{kind}{limit}") > LENGTH_MAX:
             raise ValueError(
@@ -62,7 +67,7 @@ def checked_claims(table: object) -> dict[str, str]:
 
 
 def claims_in(tables: Mapping[str, Any]) -> dict[str, str]:
-    """Return the limits of the claims in valid tables, by kind."""
+    """Return the limits of the claims in valid tables, by kind and parts."""
     return checked_claims(tables.get(TOLERATE, False))
 
 

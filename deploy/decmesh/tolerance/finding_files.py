@@ -28,6 +28,9 @@ from decmesh.tolerance.trials.budget import Budget
 from decmesh.tolerance.trials.extended_trial import ExtendedResult
 from decmesh.tolerance.trials.trial import TrialResult
 
+PATTERN_LENGTH_MAX = 80
+"""The characters of a claim's pattern that the name of its finding can contain."""
+
 
 class Findings:
     """The findings of a stress test. Raises `FailedError` if writing fails."""
@@ -170,5 +173,5 @@ def _durations(plan: Plan) -> list[tuple[bool, int]]:
 
 def _file_stem(claim: Claim) -> str:
     """Name the finding of a claim, e.g. `claim-sensor-any-imu` for `sensor *.imu`."""
-    words = re.findall(r"\w+", (claim.parts or "").replace("*", "any"))
+    words = re.findall(r"\w+", (claim.parts or "").replace("*", "any")[:PATTERN_LENGTH_MAX])
     return "-".join(["claim", claim.kind, *words])

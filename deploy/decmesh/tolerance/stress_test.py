@@ -7,10 +7,11 @@ from pathlib import Path
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.launch.emulation import check_emulation, reject_serial_chips
 from decmesh.metrics.failsafe import RULES_ADVICE
-from decmesh.metrics.judging.requirements import check_in_process, check_requirements
+from decmesh.metrics.judging.requirements import check_in_process, check_requirements, is_recovery
 from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.messages.link_notes import SHORTER_BURSTS
 from decmesh.scenario.reading import WrittenScenario
+from decmesh.scenario.requirements import parse_requirement
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.claim_verdicts import ClaimVerdicts
 from decmesh.tolerance.execution import Execution
@@ -43,7 +44,7 @@ from decmesh.tolerance.searches.claim_search import (
     runs_to_confirm,
     search_claims,
 )
-from decmesh.tolerance.searches.claim_spaces import claim_space
+from decmesh.tolerance.searches.claim_spaces import TimedSpace, claim_space
 from decmesh.tolerance.searches.combinations import CombinationSearch
 from decmesh.tolerance.searches.limit_search import LimitSearch
 from decmesh.tolerance.searches.loss import RATES
@@ -59,6 +60,7 @@ from decmesh.tolerance.searches.untested import (
     FaultType,
     plan_types,
     target_types,
+    unnamed_parts,
     untested_faults,
 )
 from decmesh.tolerance.trials.budget import Budget, drive
@@ -241,13 +243,19 @@ class StressTest:
         notes = list(runner.notes(with_fault_free=not has_failed))
         if not (execution.is_stopped or has_failed):  # Otherwise, more runs would not help.
             notes += [*_budget_notes(result, self.options), *self._share_notes()]
-        notes += _rules_notes(self.scenario, execution)
+        notes += [
+            *_rules_notes(self.scenario, execution),
+            *_recovery_notes(self._claims, execution),
+        ]
         counted = [plan for plan, outcome in execution.outcomes.items() if not outcome.rested]
         searched = self._searched_types()
+        untested = untested_faults(self.scenario, searched, counted, runner.rested_plans)
+        spaces = (test.space for test in self._claims if isinstance(test.space, TimedSpace))
+        claimed = [target for space in spaces for target in space.targets]
         return result._replace(
             late_baseline=fall and execution.findings.save("no-fault", Plan(), fall),
             notes=[*notes, *self._link_notes(), *execution.folder.notes()],
-            untested=untested_faults(self.scenario, searched, counted, runner.rested_plans),
+            untested=untested + unnamed_parts(self.scenario, claimed),
         )
 
     def _with_limits(
@@ -375,6 +383,18 @@ def _rules_notes(scenario: Scenario, execution: Execution) -> Iterator[str]:
         for fault in plan.faults
     ):
         yield RULES_ADVICE
+
+
+def _recovery_notes(tests: list[ClaimTest], execution: Execution) -> Iterator[str]:
+    """Explain why a permanent fault has violated a requirement on the recovery."""
+    for test in (test for test in tests if test.claim.is_permanent):
+        outcomes = (execution.outcomes[plan] for plan in test.failures if not plan.ends)
+        violated = (text for outcome in outcomes for text in outcome.violated)
+        if text := next((t for t in violated if is_recovery(parse_requirement(t).measure)), None):
+            yield (
+                f"{test.claim.text} violates {text}, and a permanent fault has no repair to recover"
+                " from. Move the claim to a scenario without that requirement."
+            )
 
 
 def _budget_notes(result: StressResult, options: StressOptions) -> Iterator[str]:

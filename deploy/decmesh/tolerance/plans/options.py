@@ -92,15 +92,23 @@ class StressOptions(NamedTuple):
                 raise _invalid(f"{name} {value:g} is out of range; use {low:g} to {high:,.0f}")
         if self.only not in (None, *get_args(Part)):
             raise _invalid(f"--only {self.only!r} is not a part; choose table, loss or bursts")
+        self._reject_conflicts()
+
+    def _reject_conflicts(self) -> None:
         if self.claims and (self.combines or self.only or self.longest_s):
             raise _invalid(
                 "--tolerate tests only its claims; remove --only, --longest, --faults, --push"
                 " and --random"
             )
-        if self.rows and (self.claims or self.combines or self.only not in (None, "table")):
+        if self.rows and self.claims:
             raise _invalid(
-                "--rows selects rows of the tolerance table; remove --only, --tolerate, --faults,"
-                " --push and --random"
+                "--rows selects rows of the tolerance table; remove it, and name the parts in the"
+                " claim, e.g. --tolerate 'unplug ankle=200ms'"
+            )
+        if self.rows and (self.combines or self.only not in (None, "table")):
+            raise _invalid(
+                "--rows selects rows of the tolerance table; remove --only, --faults, --push and"
+                " --random"
             )
         if self.only and self.combines:
             raise _invalid("--only cannot be combined with --faults, --push or --random; remove it")

@@ -1,9 +1,9 @@
 """The fault types that a scenario can have, but that no run of a stress test had."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import assert_never
 
-from decmesh.tolerance.plans.faults import Plan, Target, has_links, used_boards
+from decmesh.tolerance.plans.faults import Plan, Target, has_links, targets_of, used_boards
 from decmesh.tolerance.plans.kinds import BOARD, FAULT_KINDS, IMPAIRMENT_KINDS, LINK, MOTOR, Part
 from decmesh.tolerance.searches.results import Untested
 from protocol.robot.scenario import Scenario
@@ -40,6 +40,19 @@ def untested_faults(
             Untested(target, [each for each in missing if each not in unreached], "not-searched"),
         ]
     return [entry for entry in entries if entry.faults]
+
+
+def unnamed_parts(scenario: Scenario, claimed: Sequence[Target]) -> list[Untested]:
+    """List the links and boards that claims about other links or boards leave out.
+
+    `untested_faults` has one entry for all links and one for all boards, so it cannot show them.
+    """
+    missing: dict[str, list[str]] = {}
+    for kind in dict.fromkeys(each.kind for each in claimed if each.traits.part in (LINK, BOARD)):
+        for target in targets_of(kind, scenario):
+            if target not in claimed:
+                missing.setdefault(target.name, []).append(target.traits.listed_as or kind)
+    return [Untested(name, faults, "not-searched") for name, faults in missing.items()]
 
 
 def plan_types(plans: Iterable[Plan]) -> Iterator[FaultType]:

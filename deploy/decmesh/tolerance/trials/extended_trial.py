@@ -1,4 +1,4 @@
-"""The one trial of a claim about a lasting fault that is followed until its motion settles.
+"""A trial of a claim about a lasting fault that is followed until its motion settles.
 
 After a timed fault, the dynamics of the scenario's own run return. A lasting fault changes them for
 good, so its trial gets the follow-up that a test gives the same fault as an event. Only that
