@@ -26,6 +26,8 @@ PLANS = int(os.environ.get("DECMESH_AGREEMENT_PLANS", "1"))
 ROBUST = "failsafe.mode=fail-operational", "board.*.servo.torque_limit_nm=300"
 TWO_LEGS_KINDS = ("cut", "unplug", "loss", "motor-weak", "push")
 ONLY_TWO_LEGS = tuple(kind for kind in KINDS if kind.startswith("roll"))
+OUTAGES = tuple(kind for kind, traits in KINDS.items() if traits.can_be_permanent)
+RING = 'network.spare_links=["ankle-hip"]'
 IMU_OFF = Fault(Target("sensor", "ankle.imu", (0,)), 20, 2, "off")
 DRIFT = Fault(Target("drift", "ankle.imu", (0,)), 20, 1, 0.4, lasting=True)
 LATENT = '''
@@ -75,6 +77,20 @@ def event_status(subject, plan):
     return status_for(run.counted(run.test_gate(())))
 
 
+def assert_agreement(subject, plan, outcome):
+    own = subject.scenario_of(plan)
+    longer = plan._replace(length="follow-up")
+    assert subject.longer_scenario(longer, own) == subject.scenario_of(longer)
+    event = event_run(subject, plan)
+    reasons = event.counted(event.test_gate(()))
+    assert outcome.failed == (status_for(reasons) is Status.FAIL), plan
+    if not outcome.failed and any(reason.kind == "lost-event" for reason in reasons):
+        assert outcome.rested, plan
+    if event.follow_up and not event.follow_up.is_fatal:
+        followed_ticks = round(event.follow_up.simulated_s / subject.tick_s)
+        assert subject.ticks_of(longer) == subject.ticks + followed_ticks, plan
+
+
 def shorten_follow_ups(monkeypatch):
     for name, seconds in (("TAIL_S", 0.5), ("FOLLOW_UP_S", 1.5), ("TWO_LEGS_S", 2.5)):
         monkeypatch.setattr(durations, name, seconds)
@@ -100,15 +116,35 @@ def test_a_trial_and_an_event_agree(name, settings, kinds, tmp_path, monkeypatch
         spaces = [claim_space(claim, subject) for claim in claims]
         plans = [plan for each in spaces for plan in Random(0).sample(each.required(), PLANS)]
         for plan, outcome in zip(plans, runner.run(plans), strict=True):
-            own = subject.scenario_of(plan)
-            longer = plan._replace(length="follow-up")
-            assert subject.longer_scenario(longer, own) == subject.scenario_of(longer)
-            event = event_run(subject, plan)
-            status = status_for(event.counted(event.test_gate(())))
-            assert outcome.failed == (status is Status.FAIL), plan
-            if event.follow_up and not event.follow_up.is_fatal:
-                followed_ticks = round(event.follow_up.simulated_s / subject.tick_s)
-                assert subject.ticks_of(longer) == subject.ticks + followed_ticks, plan
+            assert_agreement(subject, plan, outcome)
+
+
+@pytest.mark.parametrize(
+    ("name", "settings", "kinds"),
+    [
+        ("paper", ROBUST, [kind for kind in OUTAGES if kind not in ONLY_TWO_LEGS]),
+        ("paper", (*ROBUST, RING, 'require=["recovery_ms <= 300"]'), ("cut", "unplug")),
+        ("paper", ("board.*.initial_deg=0",), ("cut", "unplug", "motor", "sensor")),
+        ("biped", (*ROBUST, "event=[]"), ("cut", "unplug", "motor", "roll")),
+    ],
+    ids=["one leg", "recovery", "at rest", "two legs"],
+)
+def test_a_permanent_trial_and_an_event_agree(name, settings, kinds, tmp_path, monkeypatch):
+    """Each kind has random faults, and the one that starts last."""
+    if name == "biped":
+        pytest.importorskip("mujoco")
+    monkeypatch.setattr(durations, "DOUBLINGS", 0)
+    if PLANS == 1:
+        shorten_follow_ups(monkeypatch)
+    claims = [parse_claim(f"{kind}=permanent") for kind in kinds]
+    with running(tmp_path, name, ["run.duration_s=0.6", *settings], claims) as (subject, runner):
+        plans = []
+        for claim in claims:
+            lasting = [plan for plan in claim_space(claim, subject).required() if not plan.ends]
+            plans += Random(claim.kind).sample(lasting, PLANS)
+            plans.append(Plan((lasting[0].faults[0]._replace(start_tick=subject.ticks - 1),)))
+        for plan, outcome in zip(plans, runner.run(plans), strict=True):
+            assert_agreement(subject, plan, outcome)
 
 
 @pytest.mark.parametrize(("drift_deg_s", "fails"), [(0.1, True), (0.001, False)])
@@ -149,7 +185,8 @@ def test_an_allowed_warning_has_the_same_effect_on_both(claim, fault, allowed, f
     assert outcome.failed == bool(event.counted(event.test_gate([allowed]))) == fails
 
 
-def test_a_weak_motor_of_two_legs_is_followed_as_long_as_its_event():
+@pytest.mark.parametrize(("kind", "share"), [("motor-weak", 0.5), ("unplug", None)])
+def test_a_lost_drive_of_two_legs_is_followed_as_long_as_its_event(kind, share):
     subject = Subject(read_scenario("biped"), 0.1, [parse_claim("motor-weak=50%")])
-    weak = Fault(Target("motor-weak", "left_knee"), 700, 1, 0.5, lasting=True)
-    assert subject.ticks_of(Plan((weak,), length="follow-up")) == 700 + round(30.0 / subject.tick_s)
+    lost = Fault(Target(kind, "left_knee"), 700, 1, share, lasting=True)
+    assert subject.ticks_of(Plan((lost,), length="follow-up")) == 700 + round(30.0 / subject.tick_s)

@@ -71,6 +71,11 @@ class Fault(NamedTuple):
         return self.value if isinstance(self.value, int | float) else 0.0
 
     @property
+    def is_permanent_outage(self) -> bool:
+        """Whether it takes a part away for good. Other lasting faults have a size."""
+        return self.lasting and not self.target.traits.has_size
+
+    @property
     def spans(self) -> list[tuple[int, int]]:
         """The first tick and the end of each event. Only a flapping link has several."""
         if not self.target.traits.repeats:

@@ -196,12 +196,14 @@ class Subject:
         """Return whether the scenario would end before a required recovery can be measured.
 
         Such a run violates the requirement whatever the robot does. The first election after a
-        fault can still fail, so there must be time for two.
+        fault can still fail, so there must be time for two. After a permanent cut, they show
+        whether other links bridge it.
         """
         election = self.scenario.election
         measures = (parse_requirement(text).measure for text in self.scenario.requirements)
         needed = self._busy_until(fault) - fault.end_tick + 2 * election.period_ticks
-        ends = _ending_commands(fault)
+        is_cut_for_good = fault.is_permanent_outage and fault.target.traits.cuts
+        ends = [fault.start_tick] if is_cut_for_good else _ending_commands(fault)
         late = any(end < self.ticks <= end + needed + election.rounds for end in ends)
         return late and any(map(is_recovery, measures))
 

@@ -290,7 +290,9 @@ class PlanRunner:
         subject = self._subject
         reference = Reference(has_faults=True, faults_end_tick=plan.end_tick)
         if plan.length == "own":
-            outlasts = any(each.lasting or each.end_tick >= subject.ticks for each in plan.faults)
+            # No longer run has the repair of a permanent outage, so it is judged like its event.
+            repairable = (each for each in plan.faults if not each.is_permanent_outage)
+            outlasts = any(each.lasting or each.end_tick >= subject.ticks for each in repairable)
             return reference._replace(
                 checkpoints=self._fault_free["extended" if subject.extends else "own"].checkpoints,
                 defers_recovery=outlasts and subject.extends and subject.is_late(plan),
