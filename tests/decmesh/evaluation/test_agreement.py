@@ -130,7 +130,7 @@ def test_a_trial_and_an_event_agree(name, settings, kinds, tmp_path, monkeypatch
     ids=["one leg", "recovery", "at rest", "two legs"],
 )
 def test_a_permanent_trial_and_an_event_agree(name, settings, kinds, tmp_path, monkeypatch):
-    """Each kind has random faults, and the one that starts last."""
+    """Each kind has random faults, and one that starts in the last tick."""
     if name == "biped":
         pytest.importorskip("mujoco")
     monkeypatch.setattr(durations, "DOUBLINGS", 0)

@@ -10,6 +10,7 @@ from decmesh.failure import FailedError
 from decmesh.tolerance.plans.claims import KINDS, parse_claim
 from decmesh.tolerance.searches.claim_search import ClaimTest
 from decmesh.tolerance.searches.claim_spaces import claim_space
+from decmesh.tolerance.trials.budget import Budget
 from decmesh.tolerance.trials.extended_trial import ExtendedResult
 from decmesh.tolerance.trials.runner import PlanRunner
 from decmesh.tolerance.trials.trial import TrialResult
@@ -61,10 +62,16 @@ def test_a_permanent_fault_or_a_heal_refutes_it(is_lasting):
     assert judged(subject_of(), fails, "unplug hip=permanent")[0] == ["fails"]
 
 
-def test_each_fault_type_of_a_sensor_is_extended():
+def test_the_least_settled_run_of_each_fault_type_is_extended():
     test = claim_test("imu=permanent", "run.duration_s=0.02")
-    types = [{plan.faults[0].value for plan in plans} for plans in test.lasting]
-    assert sorted(map(len, types)) == [1] * 5
+    budget = Budget(0, lambda _plan: True)
+    for plan in test.required:
+        rank = (plan.faults[0].start_tick,)
+        budget.outcomes[plan] = TrialResult(complete=True, problems=(), sway_rank=rank)
+    extended = [plan.faults[0] for plan in test.least_settled(budget)]
+    assert sorted((fault.value, fault.start_tick) for fault in extended) == [
+        (name, 19) for name in ("garbage", "intermittent", "off", "slow", "stuck")
+    ]
 
 
 @pytest.mark.parametrize(("plug_s", "missing"), [(0.05, []), (0.5, ["unplug hip"])])
