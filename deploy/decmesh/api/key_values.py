@@ -9,8 +9,8 @@ from pydantic import AliasChoices, BaseModel
 
 from decmesh.scenario.automatic_rounds import has_automatic_rounds
 from decmesh.scenario.key_completion import tables_in
+from decmesh.scenario.link_names import directed_pairs
 from decmesh.scenario.messages.key_suggestions import unknown_key
-from decmesh.scenario.schema.event_commands import directed_pairs
 from decmesh.scenario.schema.event_tables import InitialLinkFaultTable
 from decmesh.scenario.schema.tables import ScenarioTable
 from decmesh.scenario.settings import ALL_LINKS, LINK, KeyPathError, joints_of, put, value_at

@@ -13,9 +13,10 @@ from msgspec.structs import asdict, astuple, replace
 from pydantic import TypeAdapter
 
 from decmesh.scenario.inverse_tables import fault_keys, link_keys, module_table
+from decmesh.scenario.link_names import directed_pairs
 from decmesh.scenario.load import event_context_of
 from decmesh.scenario.pushes import force_and_direction
-from decmesh.scenario.schema.event_commands import EventContext, commands, directed_pairs
+from decmesh.scenario.schema.event_commands import EventContext, commands
 from decmesh.scenario.schema.event_tables import AnyEvent
 from decmesh.scenario.schema.fault_amount import amount_of
 from decmesh.scenario.schema.units import Table, duration, in_degrees, in_ms

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple, assert_never
 from pydantic import BaseModel
 
 from decmesh.scenario.link_delays import LinkTiming
+from decmesh.scenario.link_names import directed_pairs
 from decmesh.scenario.pushes import directed_push
 from decmesh.scenario.schema.event_tables import (
     AnyEvent,
@@ -38,7 +39,7 @@ from decmesh.scenario.schema.stimulus_tables import Amplitude, resolve_stimulus
 from decmesh.scenario.ticks import ResolutionError, require_whole_ticks
 from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot import events
-from protocol.robot.biped import CHAIN_JOINTS, LEGS, PITCH_JOINTS, SEGMENTS, SIDES
+from protocol.robot.biped import LEGS, SEGMENTS, SIDES
 from protocol.robot.biped_conflicts import unsupported_command
 from protocol.robot.body_changes import Load, Swap, segment_values
 from protocol.robot.events import DELAY_TICKS_MAX, Command, EventError, Pairs
@@ -83,42 +84,6 @@ class EventContext(NamedTuple):
     def timing(self) -> LinkTiming:
         """The conversion of link delays to ticks."""
         return LinkTiming(self.tick_ms, self.ready_ms, self.has_bus)
-
-
-def directed_pairs(
-    link: str, joints: Sequence[str], adjacency: Adjacency, *, one_way: bool
-) -> Pairs:
-    """Return the directed links (sender, receiver) for a link name; an empty tuple means all.
-
-    A dash may stand for an underscore, as the first one in `left-knee-hip` does for `left_knee`.
-    Raises `ResolutionError`.
-    """
-    if link == "all":
-        return ()
-    parts = link.split("-")
-    if set(parts) <= set(PITCH_JOINTS) and parts[1:] and tuple(joints[:6]) == CHAIN_JOINTS:
-        sided = ("-".join(f"{side}_{joint}" for joint in parts) for side in SIDES)
-        return tuple(
-            pair
-            for one in sided
-            for pair in directed_pairs(one, joints, adjacency, one_way=one_way)
-        )
-    if len(parts) == 1:
-        raise ResolutionError(
-            f"link: invalid link {link!r}; expected two joints, e.g. {'-'.join(joints[:2])}"
-        )
-    splits = [("_".join(parts[:end]), "_".join(parts[end:])) for end in range(1, len(parts))]
-    names = max(splits, key=lambda pair: len(set(pair) & set(joints)))
-    for name in names:
-        if name not in joints:
-            raise ResolutionError(f"link: unknown joint {name!r}; choose from {', '.join(joints)}")
-    sender, receiver = (joints.index(name) for name in names)
-    if sender not in adjacency[receiver]:
-        raise ResolutionError(
-            f"link: {names[0]} and {names[1]} are not neighbours; name two connected joints"
-        )
-    forward, reverse = (sender, receiver), (receiver, sender)
-    return (forward,) if one_way else (forward, reverse)
 
 
 def link_parameters(table: LinkFaultTable, pairs: Pairs, context: EventContext) -> dict[str, float]:

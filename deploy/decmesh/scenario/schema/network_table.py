@@ -5,7 +5,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from decmesh.scenario.schema.event_commands import directed_pairs
+from decmesh.scenario.link_names import directed_pairs
 from decmesh.scenario.schema.strict_table import StrictTable
 from decmesh.scenario.ticks import ResolutionError, require_whole_ticks
 from protocol.robot.network import MESH_BOARDS_MAX, Link

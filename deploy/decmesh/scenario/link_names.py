@@ -1,0 +1,98 @@
+"""The names of links: `knee-hip`, `all`, or `knee` for all cables of that board.
+
+Events, `Robot` and control clients all resolve names here. A name that can mean a link does so.
+"""
+
+from collections.abc import Sequence
+
+from decmesh.scenario.ticks import ResolutionError
+from protocol.robot.biped import CHAIN_JOINTS, PITCH_JOINTS, SIDES
+from protocol.robot.events import Pairs
+from protocol.robot.structure import Adjacency
+
+
+def pairs_by_command(
+    name: str, joints: Sequence[str], adjacency: Adjacency, *, one_way: bool
+) -> list[Pairs]:
+    """Return the directed links of each command that a fault of a link or a board needs.
+
+    A link needs one command. A board needs one per cable, in the order of its neighbours, as if the
+    user had named each. With `one_way`, they cover only the frames that the board sends. A name
+    without a side means the boards of both legs, whose corresponding cables share a command.
+    Raises `ResolutionError`.
+    """
+    if not (boards := named_boards(name, joints)):
+        if name != "all" and "-" not in name:
+            raise ResolutionError(
+                f"link: unknown link or board {name!r}; expected two joints, e.g."
+                f" {'-'.join(joints[:2])}, all, or one of {', '.join(joints)}"
+            )
+        return [directed_pairs(name, joints, adjacency, one_way=one_way)]
+    cables: dict[str, list[tuple[int, int]]] = {}
+    for board in boards:
+        for other in sorted(adjacency[board]):
+            ascending = min(board, other), max(board, other)
+            key = joints[other].partition("_")[2] if boards[1:] else joints[other]
+            cables.setdefault(key, []).extend(
+                [(board, other)] if one_way else [ascending, ascending[::-1]]
+            )
+    if not cables:
+        raise ResolutionError(f"link: {name} has no cable to another board; name a board with one")
+    return [tuple(dict.fromkeys(pairs)) for pairs in cables.values()]
+
+
+def named_boards(name: str, joints: Sequence[str]) -> list[int]:
+    """Return the boards that a name in place of a link means; none if it means a link."""
+    if name == "all" or ("-" in name and set(_ends(name, joints)) <= set(joints)):
+        return []
+    joint = name.replace("-", "_")
+    if joint in joints:
+        return [joints.index(joint)]
+    sided = (f"{side}_{joint}" for side in SIDES if _has_two_legs(joints))
+    return [joints.index(one) for one in sided if one in joints]
+
+
+def directed_pairs(
+    link: str, joints: Sequence[str], adjacency: Adjacency, *, one_way: bool
+) -> Pairs:
+    """Return the directed links (sender, receiver) for a link name; an empty tuple means all.
+
+    A dash may stand for an underscore, as the first one in `left-knee-hip` does for `left_knee`.
+    Raises `ResolutionError`.
+    """
+    if link == "all":
+        return ()
+    parts = link.split("-")
+    if set(parts) <= set(PITCH_JOINTS) and parts[1:] and _has_two_legs(joints):
+        sided = ("-".join(f"{side}_{joint}" for joint in parts) for side in SIDES)
+        return tuple(
+            pair
+            for one in sided
+            for pair in directed_pairs(one, joints, adjacency, one_way=one_way)
+        )
+    if len(parts) == 1:
+        raise ResolutionError(
+            f"link: invalid link {link!r}; expected two joints, e.g. {'-'.join(joints[:2])}"
+        )
+    names = _ends(link, joints)
+    for name in names:
+        if name not in joints:
+            raise ResolutionError(f"link: unknown joint {name!r}; choose from {', '.join(joints)}")
+    sender, receiver = (joints.index(name) for name in names)
+    if sender not in adjacency[receiver]:
+        raise ResolutionError(
+            f"link: {names[0]} and {names[1]} are not neighbours; name two connected joints"
+        )
+    forward, reverse = (sender, receiver), (receiver, sender)
+    return (forward,) if one_way else (forward, reverse)
+
+
+def _ends(link: str, joints: Sequence[str]) -> tuple[str, str]:
+    """Split a name with a dash so that as many parts as possible are joints."""
+    parts = link.split("-")
+    splits = [("_".join(parts[:end]), "_".join(parts[end:])) for end in range(1, len(parts))]
+    return max(splits, key=lambda pair: len(set(pair) & set(joints)))
+
+
+def _has_two_legs(joints: Sequence[str]) -> bool:
+    return tuple(joints[: len(CHAIN_JOINTS)]) == CHAIN_JOINTS
