@@ -129,7 +129,9 @@ def canonical(scenario: Scenario) -> bytes:
 
 def for_boards(scenario: Scenario) -> Scenario:
     """Omit the keys that only the plant and the analysis use, and that a board of 0.5.0 rejects."""
-    rig = structs.replace(scenario.rig, overridden_controllers=(), leg_rules_origin="default")
+    rig = structs.replace(
+        scenario.rig, overridden_controllers=(), leg_rules_origin="default", skip_notes=()
+    )
     return scenario if rig == scenario.rig else structs.replace(scenario, rig=rig)
 
 

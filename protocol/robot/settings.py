@@ -220,6 +220,8 @@ class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     """The reason for the version of the rules for two legs."""
     link_ready_ms: Annotated[float | None, ADDED] = None
     """`network.ready_ms`, for delays that are added later. The scenario's own are in ticks."""
+    skip_notes: Annotated[tuple[str, ...], ADDED] = ()
+    """The notes on the joints that the events for all boards skip."""
 
 
 class AirSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

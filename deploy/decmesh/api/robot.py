@@ -13,7 +13,7 @@ from pydantic import TypeAdapter, ValidationError
 from decmesh.api.assigned import ScriptParts, assigned_facts
 from decmesh.api.collapse_watch import CollapseWatch
 from decmesh.api.in_process_run import InProcessRun
-from decmesh.api.notes import warn_at_call
+from decmesh.api.notes import log_note, warn_at_call
 from decmesh.api.result import Result
 from decmesh.api.scenario import Changes, EditableScenario, resolve
 from decmesh.launch.emulation import check_emulation
@@ -21,6 +21,7 @@ from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin, gc_disabled
 from decmesh.launch.twin_reports import TwinReports
 from decmesh.recording.trajectory import block_columns, block_trajectory
+from decmesh.scenario.board_groups import Members, is_group, members, occupy
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.load import event_context_of
 from decmesh.scenario.messages.validation_errors import error_lines
@@ -44,8 +45,9 @@ from plant_server.session.watch import PlantWatch
 from plant_server.spool.facts import BACKENDS, facts, substitution_text
 from plant_server.spool.spool import Spool
 from protocol.edits import print_session_notes
-from protocol.robot.events import Command, EventError
+from protocol.robot.events import Command, EventError, Plug
 from protocol.robot.leader_events import LeaderCommand
+from protocol.robot.modules import Attach
 from protocol.robot.scenario import Scenario, ScenarioError, ScenarioEvent
 from protocol.robot.states import State
 from protocol.wire.frames import Report, decode_report
@@ -291,7 +293,8 @@ class Robot:
         """Plug a board into a joint, or attach a module to a socket, in the next tick.
 
         Args:
-            joint: The joint's or the socket's name, or "leader" for the one that was unplugged.
+            joint: The joint's or the socket's name, "leader" for the one that was unplugged, or
+                "all" for every absent board.
             module: For an empty socket: a module file, a built-in module's name, or the file's
                 keys as a dictionary.
 
@@ -306,7 +309,8 @@ class Robot:
         """Unplug a joint's board, or detach a socket's module, in the next tick.
 
         Args:
-            joint: The joint's or the socket's name, or "leader".
+            joint: The joint's or the socket's name, "leader", or "all" for every board in
+                consecutive ticks. That skips modules and absent boards, with a note in the log.
             duration_s: Plug it in again after this time. Default: never.
 
         Raises:
@@ -319,6 +323,7 @@ class Robot:
         """Schedule any event that a scenario's `[[event]]` table can describe.
 
             robot.do("cut", link="ankle-knee", duration_s=0.5)
+            robot.do("cut", link="knee", duration_s=0.5)  # All cables of that board.
             robot.do("loss", loss=0.2, duration_s=1.0)
             robot.do("unplug", joint="knee", duration_s=1.0)
 
@@ -337,16 +342,43 @@ class Robot:
             self._check_start(event_table.at_s)
             number = self._plant.link_stack.new_number()
             self._calls.append((self.tick, []))
-            steps = commands(event_table, self._event_context, number)
+            steps, skipped = self._members(event_table, number)
             self._schedule(steps)
             self._calls[-1] = self.tick, steps
         except ValidationError as error:
             raise EventError("; ".join(error_lines(error, AnyEvent))) from None
         except ResolutionError as error:
             raise EventError(str(error)) from error
+        if skipped:
+            log_note(f"{what} all at {self.time_s + event_table.at_s:.10g} s {skipped}")
         context = self._event_context
         for note in (*rounded_delays(event_table, context), *jitter_shares(event_table, context)):
             warn_at_call(note)
+
+    def _members(self, event: AnyEvent, number: int) -> Members:
+        """Return an event's commands; for a group, those that apply after the queued commands."""
+        context, plant = self._event_context, self._plant
+        steps = commands(event, context, number)
+        if not is_group(event, context):
+            return Members(steps)
+        occupied = {
+            board
+            for board in range(len(self.joints))
+            if plant.roster.present(board) or plant.start_up.is_starting(board)
+        }
+        earlier = plant.command_queue.due_by(self.tick + steps[0][0])
+        for command in earlier:
+            occupy(occupied, command)
+
+        def is_filled_before(socket: int, end: int | None) -> bool:
+            last_tick = self.scenario.run.ticks if end is None else self.tick + end - 1
+            later = plant.command_queue.due_by(last_tick)[len(earlier) :]
+            return any(isinstance(each, Plug | Attach) and each.board == socket for each in later)
+
+        found = members(event, steps, context, occupied, is_filled_before)
+        if not found.steps:
+            raise EventError(f"{event.do} all {found.note}")
+        return found
 
     def _check_start(self, at_s: float) -> None:
         """Raise `EventError` if a run that has time left would end within `at_s` from now."""
@@ -384,13 +416,15 @@ class Robot:
 
     def _schedule_plain(self, steps: list[tuple[int, Command]]) -> None:
         """Schedule commands in one transaction. A fault may outlast the run."""
-        start_ticks, remaining_ticks = steps[0][0], self.scenario.run.ticks - self.tick
-        with self._plant.command_queue.transaction():
+        start_ticks, queue = steps[0][0], self._plant.command_queue
+        with queue.transaction():
             for after_ticks, command in steps:
-                if after_ticks == start_ticks or after_ticks < remaining_ticks:
-                    schedule(self._plant, self._watch, command, self.tick + after_ticks)
+                tick = self.tick + after_ticks
+                execution_tick = queue.execution_tick(tick, self._plant.next_command_tick)
+                if after_ticks == start_ticks or execution_tick < self.scenario.run.ticks:
+                    schedule(self._plant, self._watch, command, tick)
                 else:  # Only the follow-up reaches it.
-                    self._plant.command_queue.add(self.tick + after_ticks, command)
+                    queue.add(tick, command)
         self._scheduled += (
             ScenarioEvent(self.tick + after_ticks, command)
             for after_ticks, command in steps

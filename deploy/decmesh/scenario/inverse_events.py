@@ -13,7 +13,7 @@ from msgspec.structs import asdict, astuple, replace
 from pydantic import TypeAdapter
 
 from decmesh.scenario.inverse_tables import fault_keys, link_keys, module_table
-from decmesh.scenario.link_names import directed_pairs
+from decmesh.scenario.link_names import named_pairs
 from decmesh.scenario.load import event_context_of
 from decmesh.scenario.pushes import force_and_direction
 from decmesh.scenario.schema.event_commands import EventContext, commands
@@ -49,8 +49,7 @@ def normalised(command: Command, scenario: Scenario) -> Command:
 def pairs_of(table: Table, scenario: Scenario) -> set[tuple[int, int]]:
     """Return the directed links that a table names."""
     link, one_way = table.get("link", "all"), table.get("one_way", False)
-    pairs = directed_pairs(link, scenario.joints, scenario.adjacency, one_way=one_way)
-    return set(pairs or all_pairs(scenario.adjacency))
+    return set(named_pairs(link, scenario.joints, scenario.adjacency, one_way=one_way))
 
 
 def event_tables(

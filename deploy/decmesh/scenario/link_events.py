@@ -5,6 +5,7 @@ from itertools import groupby
 from operator import itemgetter
 from typing import NamedTuple
 
+from decmesh.scenario.board_groups import Timed, scheduled_members
 from decmesh.scenario.schema.event_commands import (
     EventContext,
     commands,
@@ -33,7 +34,6 @@ from protocol.robot.scenario import ConflictError, LinkFaults, ScenarioEvent
 from protocol.robot.structure import all_pairs
 
 ROUNDING_NOTES_MAX = 3
-Timed = tuple[int, Command | LeaderCommand]
 
 
 class ResolvedEvents(NamedTuple):
@@ -45,6 +45,7 @@ class ResolvedEvents(NamedTuple):
     """None if no link fault is timed, protected, measured or rounded."""
     late_plugs: tuple[ScenarioEvent, ...]
     leader_events: tuple[LeaderEvent, ...]
+    skip_notes: tuple[str, ...]
 
 
 def resolve_events(
@@ -74,10 +75,8 @@ def resolve_events(
         LinkFaults(*pair, {name: getattr(stack.parameters(pair), name) for name in names[pair]})
         for pair in sorted(names)
     )
-    written = sorted(
-        (entry for i, table in enumerate(tables, 1) for entry in commands(table, context, i)),
-        key=itemgetter(0),
-    )
+    by_table = [commands(table, context, i) for i, table in enumerate(tables, 1)]
+    written, skip_notes = scheduled_members(tables, by_table, context)
     scheduled, leader_events = _split(
         _with_steps(written, [step for step in steps if step.due_tick])
     )
@@ -96,6 +95,7 @@ def resolve_events(
         schedule if stacks or notes else None,
         tuple(late_plugs),
         tuple(leader_events),
+        tuple(skip_notes),
     )
 
 

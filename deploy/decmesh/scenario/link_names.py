@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from decmesh.scenario.ticks import ResolutionError
 from protocol.robot.biped import CHAIN_JOINTS, PITCH_JOINTS, SIDES
 from protocol.robot.events import Pairs
-from protocol.robot.structure import Adjacency
+from protocol.robot.structure import Adjacency, all_pairs
 
 
 def pairs_by_command(
@@ -39,6 +39,12 @@ def pairs_by_command(
     if not cables:
         raise ResolutionError(f"link: {name} has no cable to another board; name a board with one")
     return [tuple(dict.fromkeys(pairs)) for pairs in cables.values()]
+
+
+def named_pairs(name: str, joints: Sequence[str], adjacency: Adjacency, *, one_way: bool) -> Pairs:
+    """Return every directed link of a link or a board. Raises `ResolutionError`."""
+    by_command = pairs_by_command(name, joints, adjacency, one_way=one_way)
+    return tuple(pair for pairs in by_command for pair in pairs or all_pairs(adjacency))
 
 
 def named_boards(name: str, joints: Sequence[str]) -> list[int]:

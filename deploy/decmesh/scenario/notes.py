@@ -85,6 +85,7 @@ def run_notes(scenario: Scenario, settings: Sequence[str], use: Use) -> Iterator
     yield from Note.each_of(
         Topic.EVIDENCE,
         unfinished_fault_notes(scenario),
+        scenario.rig.skip_notes,
         late_overrun_notes(scenario),
         encoder_notes(scenario),
         unchecked_fault_notes(scenario, substituted=substituted),

@@ -12,7 +12,7 @@ from pydantic_core import ErrorDetails
 from decmesh.scenario.addresses import HOST_PATTERN, HOST_TEMPLATE_PATTERN
 from decmesh.scenario.key_completion import tables_in
 from decmesh.scenario.messages.key_suggestions import did_you_mean, similar_keys, similar_names
-from decmesh.scenario.schema.event_tables import LINK_PATTERN
+from decmesh.scenario.schema.event_tables import LINK_OR_BOARD_PATTERN, LINK_PATTERN
 from decmesh.scenario.schema.serial_table import PORT_PATTERN
 from decmesh.scenario.schema.tables import NAME_PATTERN, ScenarioTable
 from decmesh.scenario.settings import NUMBER, hint
@@ -22,6 +22,7 @@ from protocol.robot.bound_errors import BOUNDS, bound_problem
 PATTERN_ERRORS = {
     PORT_PATTERN: "is not a valid serial port; expected a path such as /dev/ttyACM0",
     LINK_PATTERN: "is not a valid link; expected e.g. ankle-knee, or all",
+    LINK_OR_BOARD_PATTERN: "is not a valid link or board; expected e.g. ankle-knee, knee or all",
     NAME_PATTERN: "is not a valid name; use up to 16 of a-z, 0-9 and _, with a letter first",
     HOST_PATTERN: "is not a valid address; use a name, 10.0.0.1 or [fd00::1], without a port",
     HOST_TEMPLATE_PATTERN: "is not a valid address; expected e.g. 10.0.{n}.1 or {joint}.local",

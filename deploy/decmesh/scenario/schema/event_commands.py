@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, assert_never
 from pydantic import BaseModel
 
 from decmesh.scenario.link_delays import LinkTiming
-from decmesh.scenario.link_names import directed_pairs
+from decmesh.scenario.link_names import directed_pairs, named_pairs, pairs_by_command
 from decmesh.scenario.pushes import directed_push
 from decmesh.scenario.schema.event_tables import (
     AnyEvent,
@@ -149,8 +149,7 @@ def table_pairs(
     table: InitialLinkFaultTable | LinkFaultEventTable | DelayTable, context: EventContext
 ) -> Pairs:
     """Return all directed links of a table. Raises `ResolutionError`."""
-    pairs = directed_pairs(table.link, context.joints, context.adjacency, one_way=table.one_way)
-    return pairs or tuple(all_pairs(context.adjacency))
+    return named_pairs(table.link, context.joints, context.adjacency, one_way=table.one_way)
 
 
 def rounded_delays(table: BaseModel, context: EventContext) -> Iterator[str]:
@@ -195,7 +194,8 @@ def commands(
     """Resolve an `[[event]]` table to commands with their ticks. Raises `ResolutionError`.
 
     A link fault gives actions for a `LinkStack`, in which `number` identifies it. The end of a
-    timed fault may lie beyond the run.
+    timed fault may lie beyond the run. A group gives the commands of all its possible members,
+    from which `board_groups` selects.
     """
     tick = require_whole_ticks(event.at_s * 1e3, context.tick_ms, "at_s")
     if tick >= context.ticks:
@@ -206,9 +206,15 @@ def commands(
     if isinstance(event, LossTable | DelayTable):
         event = event.as_faults()
     if isinstance(event, CutTable | LinkFaultEventTable):
-        return _link_actions(event, tick, context, number)
-    if context.two_legs and (sided := _on_both_sides(event, context)):
-        return [entry for one in sided for entry in commands(one, context, number)]
+        return [
+            action
+            for pairs in _pairs_by_command(event, context)
+            for action in _link_actions(event, pairs, tick, context, number)
+        ]
+    if isinstance(event, HealTable):
+        return [(tick, events.LinkRepair(pairs)) for pairs in _pairs_by_command(event, context)]
+    if parts := _for_each_board(event, context) or _on_both_sides(event, context):
+        return [entry for one in parts for entry in commands(one, context, number)]
     if isinstance(event, JointTable) and event.joint in _roles(context):
         return _for_leader(event, context, number)
     scheduled = [(tick, _command(event, context))]
@@ -227,6 +233,43 @@ def commands(
 
 JointTable = PlugTable | SensorFaultTable | MotorFaultTable | ReferenceTable
 """The event tables that name a joint, or the leader."""
+LinkFaultEvent = CutTable | LinkFaultEventTable | LossTable | DelayTable
+"""The event tables that impair a link, or all cables of a board."""
+
+
+def _pairs_by_command(event: LinkFaultEvent | HealTable, context: EventContext) -> list[Pairs]:
+    return pairs_by_command(event.link, context.joints, context.adjacency, one_way=event.one_way)
+
+
+def names_all_boards(event: "AnyEvent", context: EventContext) -> bool:
+    """Return whether an event is `unplug all` or `plug all`, and no joint has that name."""
+    return (
+        isinstance(event, PlugTable)
+        and event.joint == "all"
+        and event.joint not in context.joints
+        and not _on_both_sides(event, context)
+    )
+
+
+def _for_each_board(event: "AnyEvent", context: EventContext) -> "list[AnyEvent]":
+    """Return the events that one for all boards stands for; empty for any other event.
+
+    They are due in the same tick, so the queue gives them consecutive ticks, and also their ends.
+    """
+    if not (isinstance(event, PlugTable) and names_all_boards(event, context)):
+        return []
+    for key in ("link", "module"):
+        if getattr(event, key) is not None:
+            raise ResolutionError(f"{key}: not allowed for all; name a joint")
+    joints = [joint for board, joint in enumerate(context.joints) if board not in context.sockets]
+    if event.duration_s is not None:
+        ticks = require_whole_ticks(event.duration_s * 1e3, context.tick_ms, "duration_s")
+        if ticks < len(joints):  # The first plug would wait for the last unplug.
+            raise ResolutionError(
+                f"duration_s: {event.duration_s:g} s is too short to unplug {len(joints)} boards,"
+                f" one per tick; use at least {len(joints) * context.tick_ms / 1e3:.10g} s"
+            )
+    return [event.model_copy(update={"joint": joint}) for joint in joints]
 
 
 def _roles(context: EventContext) -> list[str]:
@@ -257,6 +300,8 @@ def _on_both_sides(event: "AnyEvent", context: EventContext) -> "list[AnyEvent]"
 
     A push or wrench is shared between the two sides of a segment, but the trunk is one rigid body.
     """
+    if not context.two_legs:
+        return []
     names: Sequence[str]
     key, names = "joint", [*context.joints, *_roles(context)]
     if hasattr(event, "segment"):
@@ -280,8 +325,7 @@ def _check(command: Command, context: EventContext, key: str) -> None:
 
 
 SingleCommandTable = (
-    HealTable
-    | PushTable
+    PushTable
     | WrenchTable
     | TiltTable
     | TranslationTable
@@ -299,10 +343,6 @@ def _command(event: SingleCommandTable, context: EventContext) -> Command:
     """Convert an event table to its command."""
     command: Command
     match event:
-        case HealTable():
-            command = events.LinkRepair(
-                directed_pairs(event.link, context.joints, context.adjacency, one_way=event.one_way)
-            )
         case PushTable():
             link = _index(event.segment, context.segments, "segment")
             ticks = _duration_ticks(event.duration_s, context)
@@ -407,10 +447,16 @@ def _rad(degrees: float | None) -> float | None:
 
 
 def _link_actions(
-    event: CutTable | LinkFaultEventTable, tick: int, context: EventContext, number: int
+    event: CutTable | LinkFaultEventTable,
+    pairs: Pairs,
+    tick: int,
+    context: EventContext,
+    number: int,
 ) -> list[tuple[int, Command]]:
-    """Return the start of a link fault and, if it has a duration, its end."""
-    pairs = directed_pairs(event.link, context.joints, context.adjacency, one_way=event.one_way)
+    """Return the start of a link fault and, if it has a duration, its end.
+
+    The cables of a board can share a number, because the stack keeps the faults of each link apart.
+    """
     values = {"cut": 1.0} if isinstance(event, CutTable) else link_parameters(event, pairs, context)
     _check(change := events.LinkChange(pairs, values), context, "do")
     if event.duration_s is None:

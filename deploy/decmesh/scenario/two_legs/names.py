@@ -75,11 +75,14 @@ def _renamed(tree: Table, joints: Mapping[str, str], segments: Mapping[str, str]
         for other in joints
     }
 
+    # In place of a link, `all` means all links even if a joint has that name.
+    boards = {name: board for name, board in joints.items() if "all" not in (name, board)}
+
     def renamed(key: str, value: Any) -> Any:
         if not isinstance(value, str) or key not in NAME_KEYS:
             return value
         if key == "link":
-            return links.get(value.replace("_", "-"), value)
+            return links.get(value.replace("_", "-"), boards.get(value, value))
         return (joints if key == "joint" else segments).get(value, value)
 
     match tree.get("network"):
