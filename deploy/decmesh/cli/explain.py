@@ -215,6 +215,8 @@ def _search(failed: "FailedRun", outcome: "Outcome", runs: int) -> "CauseSearch"
                 return failed.repeat(selection)
 
         factors = failed.factors
-        search = CauseSearch(factors.events, outcome.failures[0], repeat, runs, factors.errors)
+        search = CauseSearch(
+            factors.events, outcome.failures[0], repeat, runs, factors.errors, series=factors.series
+        )
         search.run()
     return search

@@ -21,6 +21,7 @@ from decmesh.scenario.automatic_rounds import (
     with_rounds_for_medium,
 )
 from decmesh.scenario.conflicts import event_context, find_conflicts, with_two_legs
+from decmesh.scenario.event_series import occurrences
 from decmesh.scenario.link_events import resolve_events
 from decmesh.scenario.messages.board_places import with_board_places
 from decmesh.scenario.messages.error_sources import attributed
@@ -328,7 +329,7 @@ def _resolve(
         has_bus=bus is not None,
     )
     link_faults, events, link_schedule, late_plugs, leader_events = resolve_events(
-        table.link, table.event, context
+        table.link, [each for event in table.event for each in occurrences(event)], context
     )
     return Scenario(
         name=name,

@@ -5,18 +5,21 @@ An empty list clears on purpose, and so do a built-in scenario and the result of
 """
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
-from itertools import accumulate, pairwise
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
+from itertools import accumulate, chain, pairwise
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter
 
 from decmesh.scenario.board_changes import BOARD
+from decmesh.scenario.event_series import occurrences
 from decmesh.scenario.messages.pasted_text import plain_syntax
 from decmesh.scenario.reading import SCENARIOS, extended
 from decmesh.scenario.requirements import normalised
 from decmesh.scenario.schema.event_tables import (
+    SERIES_EVENTS_MAX,
     AnyEvent,
     InitialLinkFaultTable,
     NamedLinkFaultTable,
@@ -54,18 +57,22 @@ class _Layer(NamedTuple):
         return self.file.stem if self.is_built_in else str(self.file)
 
 
-def _event(entry: Any) -> object:
+def _events(entry: Any) -> Iterator[object]:
     table = _EVENT_ADAPTER.validate_python(entry)
-    values = dict(table.as_faults() if isinstance(table, NamedLinkFaultTable) else table)
-    return values | {"do": SAME_EVENTS.get(values["do"], values["do"])}
+    for event in occurrences(
+        table.as_faults() if isinstance(table, NamedLinkFaultTable) else table
+    ):
+        yield dict(event) | {"do": SAME_EVENTS.get(event.do, event.do)}
 
 
-LISTS: dict[str, tuple[str, Callable[[Any], object]]] = {
-    "event": ("event", _event),
-    "link": ("link fault", InitialLinkFaultTable.model_validate),
-    "require": ("requirement", normalised),
+StandardForm = Callable[[Any], Iterable[object]]
+"""Makes the equivalent spellings of an entry equal. A series gives one value per occurrence."""
+LISTS: dict[str, tuple[str, StandardForm]] = {
+    "event": ("event", _events),
+    "link": ("link fault", lambda entry: [InitialLinkFaultTable.model_validate(entry)]),
+    "require": ("requirement", lambda entry: [normalised(entry)]),
 }
-"""By key: the name of an entry, and a function that makes its equivalent spellings equal."""
+"""By key: the name of an entry, and its standard form."""
 
 
 def setting_layers(settings: Sequence[str]) -> Layers:
@@ -153,13 +160,28 @@ def _notes(key: str, layers: Sequence[_Layer], final: object) -> Iterator[str]:
             )
 
 
-def _dropped(old: list[Any], new: list[Any], standard_form: Callable[[Any], object]) -> int:
-    """Count the entries of `old` that `new` does not repeat."""
+def _dropped(old: list[Any], new: list[Any], standard_form: StandardForm) -> int:
+    """Count the entries of `old` that `new` does not repeat in full."""
+    repeated = Counter(chain.from_iterable(_identities(new, standard_form)))
+    count = 0
+    for identities in _identities(old, standard_form):
+        if all(repeated[identity] > 0 for identity in identities):
+            repeated.subtract(identities)
+        else:
+            count += 1
+    return count
 
-    def identity(entry: Any) -> str:
-        try:
-            return repr(standard_form(entry))
-        except (ValueError, TypeError, AttributeError):  # A replaced list is never validated.
-            return repr(entry)
 
-    return (Counter(map(identity, old)) - Counter(map(identity, new))).total()
+def _identities(entries: list[Any], standard_form: StandardForm) -> Iterator[list[str]]:
+    """Yield the comparable values of each entry.
+
+    A replaced list is never validated, so it can have invalid entries and any number of series.
+    """
+    expanded = 0
+    for entry in entries:
+        identities = [repr(entry)]
+        if expanded <= SERIES_EVENTS_MAX:
+            with suppress(ValueError, TypeError, AttributeError):
+                identities = list(map(repr, standard_form(entry)))
+        expanded += len(identities) - 1
+        yield identities

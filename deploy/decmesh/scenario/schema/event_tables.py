@@ -25,6 +25,9 @@ Probability = Annotated[float, Field(ge=0, le=1, allow_inf_nan=False)]
 Milliseconds = Annotated[float, Field(ge=0, le=100_000)]
 LINK_PATTERN = r"^(all|[a-z][a-z0-9_]*(-[a-z0-9_]+)+)$"
 LinkName = Annotated[str, Field(pattern=LINK_PATTERN)]
+SERIES_KEYS = ("every_s", "count")
+SERIES_EVENTS_MAX = 10_000
+"""Limit on the events to which all series of a scenario expand."""
 
 
 class LinkFaultTable(BaseModel):
@@ -85,8 +88,47 @@ class EventTable(BaseModel):
     at_s: Seconds
     """Time of the event, counted from the release of the body."""
 
+    @model_validator(mode="before")
+    @classmethod
+    def _check_can_repeat(cls, keys: Any) -> Any:
+        """Give one error for a series of an event that has no duration, not one per key."""
+        used = [key for key in SERIES_KEYS if isinstance(keys, dict) and keys.get(key) is not None]
+        if used and (keys.get("do") == "plug" or not issubclass(cls, SeriesTable)):
+            raise ValueError(
+                f"{keys.get('do')} has no duration_s, so it cannot repeat; remove"
+                f" {' and '.join(used)}, or repeat a cut, faults, loss, delay, unplug, sensor,"
+                " motor or push event"
+            )
+        return keys
 
-class CutTable(EventTable):
+
+class SeriesTable(EventTable):
+    """An event that has a duration, and can therefore repeat. `event_series` expands it."""
+
+    duration_s: Seconds | None = None
+    """Duration of the fault. Default: until another event clears it."""
+    every_s: Seconds | None = None
+    """Period of a [series](faults.md#series), from start to start. Needs `count` and a duration."""
+    count: Annotated[int, Field(ge=1, le=SERIES_EVENTS_MAX)] | None = None
+    """Number of occurrences in the series, including the first. Needs `every_s`."""
+
+    @model_validator(mode="after")
+    def _check_series(self) -> Self:
+        if self.every_s is None and self.count is None:
+            return self
+        if self.count is None:
+            raise ValueError("every_s needs count; add the number of occurrences, e.g. count = 5")
+        if self.every_s is None:
+            raise ValueError("count needs every_s; add the time from one start to the next")
+        if self.duration_s is None:
+            raise ValueError(
+                "every_s and count need duration_s, because a permanent fault cannot repeat; add"
+                " the duration of one occurrence"
+            )
+        return self
+
+
+class CutTable(SeriesTable):
     """Cut a link, so that it drops every frame."""
 
     do: Literal["cut"]
@@ -94,8 +136,6 @@ class CutTable(EventTable):
     """The link's two joints, e.g. knee-hip, or all."""
     one_way: bool = False
     """Affect only frames sent from the first joint to the second."""
-    duration_s: Seconds | None = None
-    """Duration of the fault. Default: until another event clears it."""
     protected: bool = False
     """Whether the fault lasts despite `heal` and other faults."""
 
@@ -110,7 +150,7 @@ class HealTable(EventTable):
     """Affect only frames sent from the first joint to the second."""
 
 
-class LinkFaultEventTable(EventTable, LinkFaultTable):
+class LinkFaultEventTable(SeriesTable, LinkFaultTable):
     """Change the fault parameters of a link. Omitted keys keep their current values."""
 
     do: Literal["faults"]
@@ -118,21 +158,17 @@ class LinkFaultEventTable(EventTable, LinkFaultTable):
     """The link's two joints, e.g. knee-hip, or all."""
     one_way: bool = False
     """Affect only frames sent from the first joint to the second."""
-    duration_s: Seconds | None = None
-    """Duration of the fault. Default: until another event clears it."""
     protected: bool = False
     """Whether the fault lasts despite `heal` and other faults."""
 
 
-class NamedLinkFaultTable(EventTable):
+class NamedLinkFaultTable(SeriesTable):
     """A `faults` event under the name of the command that injects it."""
 
     link: LinkName = "all"
     """The link's two joints, e.g. knee-hip, or all."""
     one_way: bool = False
     """Affect only frames sent from the first joint to the second."""
-    duration_s: Seconds | None = None
-    """Duration of the fault. Default: until another event clears it."""
     protected: bool = False
     """Whether the fault lasts despite `heal` and other faults."""
 
@@ -159,7 +195,7 @@ class DelayTable(NamedLinkFaultTable):
     """Maximum additional delay per frame (uniform), in ticks as the delay is."""
 
 
-class PushTable(EventTable):
+class PushTable(SeriesTable):
     """Apply a horizontal force at a segment's centre of mass."""
 
     do: Literal["push"]
@@ -243,7 +279,7 @@ class LoadTable(EventTable):
     """Inertia of the load about its centre of mass; 0 is a point mass."""
 
 
-class PlugTable(EventTable):
+class PlugTable(SeriesTable):
     """Unplug a board, or plug in a new one. A socket takes a module."""
 
     do: Literal["unplug", "plug"]
@@ -273,7 +309,7 @@ class PlugTable(EventTable):
         return self
 
 
-class SensorFaultTable(EventTable, FaultAmounts):
+class SensorFaultTable(SeriesTable, FaultAmounts):
     """Inject or clear a sensor fault."""
 
     do: Literal["sensor"]
@@ -283,13 +319,11 @@ class SensorFaultTable(EventTable, FaultAmounts):
     """Affected sensor."""
     fault: FaultKind
     """Fault to inject; ok clears the fault."""
-    duration_s: Seconds | None = None
-    """Duration of the fault. Default: until another event clears it."""
     protected: bool = False
     """Whether the fault lasts despite `ok` and other faults."""
 
 
-class MotorFaultTable(EventTable):
+class MotorFaultTable(SeriesTable):
     """Inject or clear a motor fault. The joint's board keeps running."""
 
     do: Literal["motor"]
@@ -299,8 +333,6 @@ class MotorFaultTable(EventTable):
     """off: no torque; weak: a lower limit; stuck: the last torque; jammed: locked; ok: clear."""
     share: Probability | None = None
     """For "weak": the share of `servo.torque_limit_nm` that remains. Default: 0.5."""
-    duration_s: Seconds | None = None
-    """Duration of the fault. Default: until another event clears it."""
     protected: bool = False
     """Whether the fault lasts despite `ok` and other faults."""
 

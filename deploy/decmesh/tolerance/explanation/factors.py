@@ -2,6 +2,7 @@
 
 A table that ends a fault, such as a heal or a plug, is no factor. It stays as long as a fault that
 it ends, because leaving it out alone would make the scenario harder than the one to explain.
+Each occurrence of a series is a factor.
 """
 
 from collections.abc import Iterator, Sequence
@@ -9,6 +10,7 @@ from itertools import filterfalse
 from typing import NamedTuple
 
 from decmesh.metrics.judging.durations import lasting_end
+from decmesh.scenario.event_series import written_occurrences
 from decmesh.scenario.inverse_events import pairs_of
 from decmesh.scenario.schema.event_tables import LinkFaultTable, PushTable
 from decmesh.scenario.schema.units import Table, duration
@@ -42,7 +44,13 @@ class Factors:
 
     def __init__(self, tree: Table, scenario: Scenario) -> None:
         self._scenario, self.tick_s = scenario, scenario.run.tick_s
-        self._tables: list[Table] = [*tree.get("link", ()), *tree.get("event", ())]
+        self._tables: list[Table] = list(tree.get("link", ()))
+        self.series: dict[int, range] = {}
+        """For each occurrence of a series, the numbers of all its occurrences."""
+        for tables in map(written_occurrences, tree.get("event", ())):
+            numbers = range(len(self._tables), len(self._tables) + len(tables))
+            self.series |= dict.fromkeys(numbers if len(numbers) > 1 else (), numbers)
+            self._tables += tables
         self._repairs: dict[int, set[int]] = {}
         """For each factor, the tables that end it or a part of it."""
         self._repair_ticks: dict[int, int] = {}
@@ -83,7 +91,7 @@ class Factors:
         }
 
     def table(self, factor: Factor) -> Table:
-        """Return the table of a factor as the scenario has it."""
+        """Return the table of a factor as the scenario has it; a plain event for a series."""
         error = self.error(factor)
         return self.hardware.table(error) if error else self._tables[factor.number]
 

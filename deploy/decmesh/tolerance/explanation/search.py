@@ -3,17 +3,19 @@
 A cause is a set of factors that gives the failure without the others, and from which none can be
 dropped. Failure is not monotonic: one push can undo another. Only a search of all subsets can
 therefore show that a factor is part of no cause. With too many factors for that, the shrinker finds
-one cause, then one among the remaining factors, and so on.
+one cause, then one among the remaining factors, and so on. A series leaves that search with its
+first cause: the same cause at each later time would take all runs, and leave none to shorten it.
 
 Hardware errors are searched like events only if they give the failure without any event. Otherwise
 they are the *background* of every run, so that the result describes the robot as it is. One more
 run per cause then shows whether it needs any of them, and those that it needs become part of it.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from itertools import combinations, takewhile
+from types import MappingProxyType
 
 from decmesh.metrics.judging.judgement import Status
 from decmesh.tolerance.explanation.factors import Factor, Selection
@@ -47,13 +49,15 @@ class CauseSearch:
         run: Callable[[Selection], Outcome | None],
         runs: int,
         errors: Selection = (),
+        *,
+        series: Mapping[int, range] = MappingProxyType({}),
     ) -> None:
         """All `factors` and hardware `errors` together give the failure.
 
-        `run` returns None for an invalid scenario.
+        `run` returns None for an invalid scenario. `series` is `Factors.series`.
         """
         self.factors, self.background, self.failure = factors, errors, failure
-        self._run, self._runs = run, runs
+        self._run, self._runs, self._series = run, runs, series
         self.outcomes: dict[Selection, Outcome | None] = {}
         self.causes: list[Cause] = []
         self.exhaustive = False
@@ -64,9 +68,18 @@ class CauseSearch:
 
     @property
     def others(self) -> Selection:
-        """The factors that are in none of the causes."""
-        used = {factor for cause in self.causes for factor in cause.factors}
-        return tuple(factor for factor in self.factors if factor not in used)
+        """The factors that are in none of the causes, and are not `skipped`."""
+        left_out = {*self._used(), *self.skipped}
+        return tuple(factor for factor in self.factors if factor not in left_out)
+
+    @property
+    def skipped(self) -> Selection:
+        """The remaining occurrences of each series in a cause, unless all subsets are tried."""
+        if len(self.factors) <= EXHAUSTIVE_FACTORS_MAX:
+            return ()
+        used = {factor.number for factor in self._used()}
+        numbers = set[int]().union(*{self._series.get(number, ()) for number in used}) - used
+        return tuple(factor for factor in self.factors if factor.number in numbers)
 
     @property
     def smallest(self) -> Selection:
@@ -104,6 +117,9 @@ class CauseSearch:
             if (smallest := self._smallest_cause()).background:
                 self._drop_background(smallest)
             self.complete = True
+
+    def _used(self) -> set[Factor]:
+        return {factor for cause in self.causes for factor in cause.factors}
 
     def _smallest_cause(self) -> Cause:
         whole = Cause(self.factors, self.factors, background=self.background)

@@ -58,7 +58,7 @@ class Explanation:
             lines += self._cause(cause, "also " if number else "")
         if len(search.causes) > CAUSES_MAX:
             lines.append(f"There are {len(search.causes)} causes in all; --json lists them.")
-        lines += [*self._others(), *self._ideal()]
+        lines += [*self._skipped(), *self._others(), *self._ideal()]
         if not search.complete:
             lines.append("The search is unfinished; increase --runs.")
         return [line[0].upper() + line[1:] for line in lines]
@@ -123,6 +123,11 @@ class Explanation:
                 time = _time(passed.ticks * self._factors.tick_s)
                 yield f"  Ended after {time}, the robot passes."
 
+    def _skipped(self) -> Iterator[str]:
+        if skipped := self._search.skipped:
+            others = counted(len(skipped), "other occurrence")
+            yield f"The search for further causes left out {others} of the series."
+
     def _others(self) -> Iterator[str]:
         search, others = self._search, self._search.others
         outcome = search.outcomes.get(others + search.background)
@@ -169,7 +174,12 @@ class Explanation:
 
     def _name(self, factor: Factor) -> str:
         factors, error = self._factors, self._factors.error(factor)
-        return factors.hardware.name(error) if error else _event_name(factors.table(factor))
+        if error:
+            return factors.hardware.name(error)
+        name = _event_name(factors.table(factor))
+        if (series := factors.series.get(factor.number)) is None:
+            return name
+        return f"{name} (occurrence {series.index(factor.number) + 1:,} of {len(series):,})"
 
 
 def _time(time_s: float) -> str:
