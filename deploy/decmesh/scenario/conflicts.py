@@ -15,7 +15,7 @@ from typing import Any, TypeGuard, TypeVar
 from pydantic import TypeAdapter, ValidationError
 
 from decmesh.scenario.addresses import address_conflicts, exposure_conflicts
-from decmesh.scenario.event_series import check_series, occurrences, size_conflicts
+from decmesh.scenario.event_series import checked_size, occurrences, size_conflicts
 from decmesh.scenario.module_file import read_module
 from decmesh.scenario.parents import parent_conflicts, parent_entries, structure_from
 from decmesh.scenario.schema.board_tables import (
@@ -324,23 +324,22 @@ def _event_conflicts(tree: dict[str, Any], context: EventContext) -> Iterator[st
                 yield f"link.{i}.{error}"
     yield from dict.fromkeys(trace_conflicts(tables))
     scheduled: list[tuple[int, int, Command]] = []
-    valid: list[AnyEvent] = []
+    series_events = 0
     for i, entry in enumerate(events if _is_list(events) else []):
         with suppress(ValidationError):
             try:
                 event = _EVENT.validate_python(entry)
                 event_commands = commands(next(occurrences(event)), context)
-                check_series(event, context)
+                series_events += checked_size(event, [tick for tick, _ in event_commands], context)
             except ResolutionError as error:
                 yield f"event.{i}.{error}"
             else:
-                valid.append(event)
                 scheduled += (
                     (tick, i, command)
                     for tick, command in event_commands
                     if isinstance(command, BodyCommand)
                 )
-    yield from size_conflicts(valid, context)
+    yield from size_conflicts(series_events)
     yield from _load_conflicts(scheduled, context)
 
 

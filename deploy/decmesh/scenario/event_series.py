@@ -12,14 +12,14 @@ The occurrences take the place of the series in the list of events. The resolved
 that of the tables on the right, and no later stage knows of a series.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Sequence
+from functools import reduce
 
 from decmesh.scenario.schema.event_commands import EventContext
 from decmesh.scenario.schema.event_tables import (
     SERIES_EVENTS_MAX,
     SERIES_KEYS,
     AnyEvent,
-    PlugTable,
     SeriesTable,
 )
 from decmesh.scenario.schema.units import Table, duration
@@ -49,50 +49,52 @@ def _starts_s(at_s: float, every_s: float, count: int) -> Iterator[float]:
     return (duration(at_s + index * every_s, 1.0) for index in range(count))
 
 
-def check_series(event: AnyEvent, context: EventContext) -> None:
-    """Raise `ResolutionError` unless all occurrences are valid, given that the first one is."""
+def checked_size(event: AnyEvent, due_ticks: Sequence[int], context: EventContext) -> int:
+    """Check a series without expanding it, and return its number of events; 0 for a plain event.
+
+    `due_ticks` are those of the commands of its first occurrence. Raises `ResolutionError`.
+    """
     if not isinstance(event, SeriesTable) or event.every_s is None or event.count is None:
-        return
-    tick_ms, tick_s = context.tick_ms, context.tick_ms / 1e3
-    assert event.duration_s is not None  # The table has checked it.
+        return 0
+    tick_s, start = context.tick_ms / 1e3, min(due_ticks)
     if not event.duration_s:
         raise ResolutionError(
             f"duration_s: 0 s is too short for a series; use at least one tick, {tick_s:g} s"
         )
-    start = require_whole_ticks(event.at_s * 1e3, tick_ms, "at_s")
-    length = require_whole_ticks(event.duration_s * 1e3, tick_ms, "duration_s")
+    length = round(event.duration_s / tick_s)
+    needed = max(length, _last_execution(due_ticks) - start) + 1
+    fix = f"use at least {needed * tick_s:.10g} s"
     if round(event.every_s / tick_s, 6) <= length:
         raise ResolutionError(
             f"every_s: {event.every_s:.10g} s is not longer than duration_s"
-            f" ({event.duration_s:.10g} s); it counts from start to start, so use at least"
-            f" {(length + 1) * tick_s:.10g} s"
+            f" ({event.duration_s:.10g} s); it counts from start to start, so {fix}"
         )
-    period = require_whole_ticks(event.every_s * 1e3, tick_ms, "every_s")
+    period = require_whole_ticks(event.every_s * 1e3, context.tick_ms, "every_s")
+    if period < needed:
+        raise ResolutionError(
+            f"every_s: {event.every_s:.10g} s is too short, because the {len(due_ticks)} commands"
+            f" of an occurrence take one tick each; {fix}"
+        )
     last = start + (event.count - 1) * period
     if last >= context.ticks:
         raise ResolutionError(
             f"count: the last of {event.count:,} occurrences starts at {last * tick_s:.10g} s,"
             f" which is not before the end of the run ({context.ticks * tick_s:.10g} s); use a"
             f" count of at most {len(range(start, context.ticks, period))}, or increase"
-            f" run.duration_s to more than {(last + length) * tick_s:.10g} s"
+            f" run.duration_s to at least {(last + needed) * tick_s:.10g} s"
         )
+    return event.count * due_ticks.count(start)
 
 
-def size_conflicts(events: Iterable[AnyEvent], context: EventContext) -> Iterator[str]:
-    """Yield an error if all series together are too long. Nothing is expanded for this."""
-    series = [event for event in events if isinstance(event, SeriesTable) and event.count]
-    total = sum((event.count or 0) * _targets(event, context) for event in series)
+def _last_execution(due_ticks: Sequence[int]) -> int:
+    """Return the tick of the last command, at one per tick. An overlap would delay the series."""
+    return reduce(lambda tick, due_tick: max(tick + 1, due_tick), sorted(due_ticks))
+
+
+def size_conflicts(total: int) -> Iterator[str]:
+    """Yield an error if the sum of `checked_size` over all events is too large."""
     if total > SERIES_EVENTS_MAX:
-        per_board = any(_targets(event, context) > 1 for event in series)
-        reason = " (unplug all counts once per board)" if per_board else ""
         yield (
-            f"event: the series expand to {total:,} events{reason}, above the limit of"
-            f" {SERIES_EVENTS_MAX:,} for a scenario; reduce count"
+            f"event: the series expand to {total:,} events, one per occurrence and board or cable,"
+            f" above the limit of {SERIES_EVENTS_MAX:,} for a scenario; reduce count"
         )
-
-
-def _targets(event: SeriesTable, context: EventContext) -> int:
-    """Return the number of events that one occurrence stands for."""
-    is_all = isinstance(event, PlugTable) and event.joint == "all" and "all" not in context.joints
-    boards = sum(board not in context.sockets for board in range(len(context.joints)))
-    return boards if is_all else 1
