@@ -328,14 +328,19 @@ def _resolve(
         ready_ms=table.network.ready_ms,
         has_bus=bus is not None,
     )
-    link_faults, events, link_schedule, late_plugs, leader_events = resolve_events(
+    link_faults, events, link_schedule, late_plugs, leader_events, skip_notes = resolve_events(
         table.link, [each for event in table.event for each in occurrences(event)], context
     )
     return Scenario(
         name=name,
         description=table.description,
         run=_run(table.run),
-        rig=replace(_rig(table, sources), link_schedule=link_schedule, late_plugs=late_plugs),
+        rig=replace(
+            _rig(table, sources),
+            link_schedule=link_schedule,
+            late_plugs=late_plugs,
+            skip_notes=skip_notes,
+        ),
         election=_election(table, network, sources, realtime.ticks_per_round if realtime else 1),
         link_faults=link_faults,
         events=events,

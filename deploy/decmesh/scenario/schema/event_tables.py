@@ -7,7 +7,7 @@
                                     duration_s = 1.0
 
 A link is named by its two joints, or "all". With `one_way`, only frames from the first joint's
-board to the second's are affected.
+board to the second's are affected. An event may also name a board, which means all its cables.
 """
 
 from typing import Annotated, Any, Literal, Self
@@ -23,6 +23,8 @@ from protocol.robot.sensors import Faultable, FaultKind
 Seconds = Annotated[float, Field(ge=0, le=100_000, allow_inf_nan=False)]
 Probability = Annotated[float, Field(ge=0, le=1, allow_inf_nan=False)]
 Milliseconds = Annotated[float, Field(ge=0, le=100_000)]
+LINK_OR_BOARD_PATTERN = r"^[a-z][a-z0-9_]*(-[a-z0-9_]+)*$"
+LinkOrBoardName = Annotated[str, Field(pattern=LINK_OR_BOARD_PATTERN)]
 LINK_PATTERN = r"^(all|[a-z][a-z0-9_]*(-[a-z0-9_]+)+)$"
 LinkName = Annotated[str, Field(pattern=LINK_PATTERN)]
 SERIES_KEYS = ("every_s", "count")
@@ -132,10 +134,10 @@ class CutTable(SeriesTable):
     """Cut a link, so that it drops every frame."""
 
     do: Literal["cut"]
-    link: LinkName
-    """The link's two joints, e.g. knee-hip, or all."""
+    link: LinkOrBoardName
+    """The link's two joints, e.g. knee-hip; a joint, for all cables of its board; or all."""
     one_way: bool = False
-    """Affect only frames sent from the first joint to the second."""
+    """Affect only frames sent from the first joint to the second, or by the named board."""
     protected: bool = False
     """Whether the fault lasts despite `heal` and other faults."""
 
@@ -144,20 +146,20 @@ class HealTable(EventTable):
     """Remove all faults from a link."""
 
     do: Literal["heal"]
-    link: LinkName = "all"
-    """The link's two joints, e.g. knee-hip, or all."""
+    link: LinkOrBoardName = "all"
+    """The link's two joints, e.g. knee-hip; a joint, for all cables of its board; or all."""
     one_way: bool = False
-    """Affect only frames sent from the first joint to the second."""
+    """Affect only frames sent from the first joint to the second, or by the named board."""
 
 
 class LinkFaultEventTable(SeriesTable, LinkFaultTable):
     """Change the fault parameters of a link. Omitted keys keep their current values."""
 
     do: Literal["faults"]
-    link: LinkName = "all"
-    """The link's two joints, e.g. knee-hip, or all."""
+    link: LinkOrBoardName = "all"
+    """The link's two joints, e.g. knee-hip; a joint, for all cables of its board; or all."""
     one_way: bool = False
-    """Affect only frames sent from the first joint to the second."""
+    """Affect only frames sent from the first joint to the second, or by the named board."""
     protected: bool = False
     """Whether the fault lasts despite `heal` and other faults."""
 
@@ -165,10 +167,10 @@ class LinkFaultEventTable(SeriesTable, LinkFaultTable):
 class NamedLinkFaultTable(SeriesTable):
     """A `faults` event under the name of the command that injects it."""
 
-    link: LinkName = "all"
-    """The link's two joints, e.g. knee-hip, or all."""
+    link: LinkOrBoardName = "all"
+    """The link's two joints, e.g. knee-hip; a joint, for all cables of its board; or all."""
     one_way: bool = False
-    """Affect only frames sent from the first joint to the second."""
+    """Affect only frames sent from the first joint to the second, or by the named board."""
     protected: bool = False
     """Whether the fault lasts despite `heal` and other faults."""
 
@@ -284,7 +286,7 @@ class PlugTable(SeriesTable):
 
     do: Literal["unplug", "plug"]
     joint: str
-    """The affected joint, or `leader`."""
+    """The affected joint, `leader`, or `all` for [every board](faults.md#all-boards)."""
     link: SegmentSpecTable | None = None
     """Replacement segment installed with the board. Default: keep the current segment."""
     module: str | dict[str, Any] | None = None

@@ -154,7 +154,11 @@ class Factors:
             targets = dict(roles) | {
                 joint: range(i, i + 1) for i, joint in enumerate(scenario.joints)
             }
-            for target in filter(targets.__contains__, sides):
+            named = [side for side in sides if side in targets]
+            if not named:  # Only `all` is neither a joint nor a leader.
+                named = [*role_names(two_legs=scenario.has_two_legs)]
+                named += (scenario.joints[board] for board in scenario.built_in)
+            for target in named:
                 for board in targets[target]:
                     for each in affected_sensors(sensor, scenario.sensor_names(board)):
                         yield kind.removeprefix("un"), target, each
