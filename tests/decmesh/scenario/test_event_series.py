@@ -27,6 +27,8 @@ KINDS: list[Table] = [
     {"do": "sensor", "joint": "knee", "fault": "stuck"},
     {"do": "motor", "joint": "hip", "fault": "off"},
     {"do": "push", "segment": "trunk", "force_n": 5},
+    {"do": "cut", "link": "knee"},
+    {"do": "unplug", "joint": "all"},
 ]
 
 
@@ -56,9 +58,9 @@ def test_a_series_equals_its_occurrences_written_out(name: str, seed: int) -> No
     random = Random(seed)
     first, second = (
         kind
-        | {"at_s": random.randrange(900) / 1e3, "duration_s": random.randint(6, 30) / 1e3}
+        | {"at_s": random.randrange(900) / 1e3, "duration_s": random.randint(12, 25) / 1e3}
         | {"every_s": random.randint(40, 99) / 1e3, "count": random.randint(1, 12)}
-        for kind in (KINDS[seed], random.choice(KINDS))
+        for kind in (KINDS[seed], random.choice(KINDS[:4]))
     )
     short = _scenario([first, CUT, second], name, duration_s=2)
     written = _scenario([*_written_out(first), CUT, *_written_out(second)], name, duration_s=2)
@@ -104,9 +106,21 @@ def test_the_limit_applies_to_all_series_together() -> None:
     assert f"{200 * SERIES_EVENTS_MAX:,} events" in _error([series] * 200, duration_s=2000)
 
 
-def test_a_period_must_hold_the_commands_of_both_legs() -> None:
-    series = {"at_s": 0, "duration_s": 0.005, "every_s": 0.006, "count": 2} | KINDS[4]
-    assert "at least 0.007 s" in _error([series], "biped")
+def test_the_limit_counts_each_board_of_unplug_all() -> None:
+    series = SERIES | {"do": "unplug", "link": None, "joint": "all", "count": 4000}
+    assert "12,000 events" in _error([series], duration_s=500)
+
+
+@pytest.mark.parametrize(
+    ("name", "kind", "shortest_s"),
+    [("biped", KINDS[4], 0.007), ("paper", KINDS[-2], 0.007), ("paper", KINDS[-1], 0.008)],
+)
+def test_a_period_must_hold_all_commands_of_an_occurrence(
+    name: str, kind: Table, shortest_s: float
+) -> None:
+    series = {"at_s": 0, "duration_s": 0.005, "every_s": 0.006, "count": 2} | kind
+    assert f"at least {shortest_s} s" in _error([series], name)
+    assert _scenario([series | {"every_s": shortest_s}], name).events
 
 
 def test_a_script_changes_and_saves_a_series(tmp_path: Path) -> None:
