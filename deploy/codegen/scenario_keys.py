@@ -8,7 +8,7 @@ from pydantic import BaseModel
 
 from decmesh.scenario.addresses import HOST_PATTERN, HOST_TEMPLATE_PATTERN
 from decmesh.scenario.schema.body_tables import HINGE_PATTERN
-from decmesh.scenario.schema.event_tables import LINK_PATTERN
+from decmesh.scenario.schema.event_tables import LINK_OR_BOARD_PATTERN, LINK_PATTERN
 from decmesh.scenario.schema.serial_table import PORT_PATTERN
 from decmesh.scenario.schema.tables import NAME_PATTERN, ScenarioTable
 from decmesh.scenario.user_code.programs import PLACEHOLDERS
@@ -57,6 +57,7 @@ PATTERN_TYPES = {
     NAME_PATTERN: "name",
     HINGE_PATTERN: "name",
     LINK_PATTERN: "link",
+    LINK_OR_BOARD_PATTERN: "link or joint",
     HOST_PATTERN: "address",
     HOST_TEMPLATE_PATTERN: "addresses",
     PORT_PATTERN: "path",
