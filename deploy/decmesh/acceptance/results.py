@@ -16,6 +16,8 @@ from decmesh.tolerance.searches.results import ClaimResult
 FORMAT = 1
 """The version of `test.json`. Adding a key does not change it."""
 COUNTED = {Status.FAIL: "failed", Status.INCONCLUSIVE: "inconclusive", Status.PASS: "passed"}
+REASONS_SHOWN = 20
+"""Limit on the reasons in a check's text. Each occurrence of a series can have one."""
 Part = tuple[str, Literal["run", "claims"]]
 """A scenario's name, and its own run or its claims."""
 
@@ -57,7 +59,10 @@ class Check(NamedTuple):
     def details(self) -> list[str]:
         """The reasons and the commands, one line each."""
         commands = {"reproduce:": self.reproduce, "explain:": self.explain}
-        return [*self.reasons, *(f"{label:11}{text}" for label, text in commands.items() if text)]
+        reasons = list(self.reasons)
+        if (more := len(reasons) - REASONS_SHOWN) > 1:
+            reasons[REASONS_SHOWN:] = [f"{more:,} more reasons; --json lists all"]
+        return [*reasons, *(f"{label:11}{text}" for label, text in commands.items() if text)]
 
 
 @dataclass(frozen=True, repr=False)

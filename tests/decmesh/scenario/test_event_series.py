@@ -123,6 +123,7 @@ def test_a_period_must_hold_all_commands_of_an_occurrence(
     assert _scenario([series | {"every_s": shortest_s}], name).events
 
 
+@pytest.mark.slow
 def test_a_script_changes_and_saves_a_series(tmp_path: Path) -> None:
     scenario = decmesh.Scenario("paper").changed({"event": [SERIES]})
     scenario["event.cut.count"], scenario["event.0.every_s"] = 5, "50ms"
@@ -148,3 +149,13 @@ def test_a_list_drops_a_series_unless_it_has_every_occurrence(
     layers = [(Path("base.toml"), {"event": old}), (Path("own.toml"), {"event": new})]
     notes = list(replaced_list_notes(layers, {"event": new}))
     assert ["replace 1 event " in note for note in notes] == [True] * is_dropped
+
+
+@pytest.mark.slow
+def test_occurrences_that_cannot_act_make_a_test_inconclusive(tmp_path: Path) -> None:
+    outage = {"at_s": 0.05, "do": "unplug", "joint": "knee", "duration_s": 0.15}
+    series = KINDS[6] | {"at_s": 0.1, "duration_s": 0.001, "every_s": 0.002, "count": 100}
+    scenario = decmesh.Scenario("knee-out").changed({"event": [outage, series]})
+    (check,) = decmesh.test(scenario.save(tmp_path / "late.toml")).checks
+    assert check.status == "inconclusive"
+    assert len(check.details) < 25 < len(check.reasons)
