@@ -10,11 +10,18 @@ Rule 3: a command is validated against the state after the commands that are que
 import json
 from collections import OrderedDict
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Any, assert_never
 from zlib import compress
 
 import msgspec
 
+from plant_server.session.group_orders import (
+    boards_reply,
+    cable_commands,
+    cables_reply,
+    select_boards,
+)
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
 from plant_server.session.queued import QueuedState
@@ -50,6 +57,8 @@ from protocol.wire.control_requests import (
     EVENTS,
     RESUME,
     STATUS,
+    AllBoardsOrder,
+    CablesOrder,
     LeaderOrder,
     PaceOrder,
     StopOrder,
@@ -58,8 +67,9 @@ from protocol.wire.control_requests import (
 )
 from protocol.wire.frames import ProtocolError
 
-PACE, STOP, TIMED, LEADER = (
-    order.__struct_config__.tag for order in (PaceOrder, StopOrder, TimedOrder, LeaderOrder)
+PACE, STOP, TIMED, LEADER, ALL_BOARDS, CABLES = (
+    order.__struct_config__.tag
+    for order in (PaceOrder, StopOrder, TimedOrder, LeaderOrder, AllBoardsOrder, CablesOrder)
 )
 CACHED_REPLIES_MAX = 256
 """The number of cached replies, well above the number of requests that clients have in flight."""
@@ -123,6 +133,10 @@ class Control:
     def _schedule_request(self, tag: object, values: Any) -> dict[str, Any]:
         if tag == LEADER:
             return self._schedule_for_leader(msgspec.convert(values, LeaderOrder))
+        if tag == ALL_BOARDS:
+            return self._schedule_for_all(msgspec.convert(values, AllBoardsOrder))
+        if tag == CABLES:
+            return self._schedule_for_cables(msgspec.convert(values, CablesOrder))
         if tag == TIMED:
             return self._schedule_timed(msgspec.convert(values, TimedOrder))
         return self._schedule(self._checked(values))
@@ -136,12 +150,41 @@ class Control:
             )
         action = LeaderCommand(order.leg, command)
         board = plant.board_for(action)
-        if order.ticks is None:
-            reply = self._schedule(action.on(board))
-        else:
-            reply = self._schedule_timed(TimedOrder(order.ticks, values_of(action.on(board))))
+        reply = self._schedule_for(action.on(board), order.ticks)
         plant.leaders.note(action, board)
         return {**reply, "joint": self.watch.joints[board]}
+
+    def _schedule_for_all(self, order: AllBoardsOrder) -> dict[str, Any]:
+        """Queue a command for each board that allows it; reject the order if none does."""
+        commands, skipped = select_boards(self.driver.plant, self.watch, order)
+        if commands:
+            self.timed_faults.defer_group(len(commands), order.ticks)
+        replies = {}
+        for command in commands:
+            try:
+                replies[command.board] = self._schedule_for(command, order.ticks)
+            except EventError as error:  # Another event or the end of the run precedes its tick.
+                skipped[command.board] = str(error)
+        if not replies:
+            reasons = "; ".join(dict.fromkeys(skipped[board] for board in sorted(skipped)))
+            raise EventError(f"no board to {order.action}: {reasons}")
+        return boards_reply(replies, skipped, self.watch.joints)
+
+    def _schedule_for_cables(self, order: CablesOrder) -> dict[str, Any]:
+        commands, joints = cable_commands(order), self.watch.joints
+        for command in commands:
+            check_event(command, joints, self.driver.plant.roster.adjacency)
+        self.timed_faults.defer_group(len(commands), order.ticks)
+        replies = [self._schedule_for(commands[0], order.ticks)]
+        with suppress(EventError):  # Only the end of the run can reject a valid link command.
+            replies.extend(self._schedule_for(command, order.ticks) for command in commands[1:])
+        return cables_reply(replies, order.cables, joints)
+
+    def _schedule_for(self, command: Command, ticks: int | None) -> dict[str, Any]:
+        """Queue a command for a number of ticks, or without an end. Raises `EventError`."""
+        if ticks is None:
+            return self._schedule(command)
+        return self._schedule_timed(TimedOrder(ticks, values_of(command)))
 
     def _checked(self, values: Any) -> Command:
         """Decode a command for this robot. Raises `EventError`."""

@@ -4,6 +4,8 @@ Rule 1: a fault ends with a queued action. Link faults stack with all others (`l
 Rule 2: a plug or unplug replaces the end of the board's timed unplug.
 Rule 3: to keep durations exact, a live command starts a few ticks later if it would delay the end
         of a timed fault, or if its own end would be delayed.
+Rule 4: the commands of a `GroupOrder` wait for enough consecutive free ticks. If other events leave
+        none within `GROUP_DEFERRAL_TICKS_MAX`, each command follows rule 3 on its own.
 """
 
 from itertools import count, islice
@@ -11,10 +13,11 @@ from math import inf
 
 from plant_server.session.command_queue import Entry
 from plant_server.session.plant import Plant
-from protocol.robot.events import LinkChange, Plug, Unplug
+from protocol.robot.events import EventError, LinkChange, Plug, Unplug
 from protocol.robot.link_stack import timed_fault
 
 DEFERRAL_TICKS_MAX = 10
+GROUP_DEFERRAL_TICKS_MAX = 100
 
 
 class TimedFaults:
@@ -51,6 +54,27 @@ class TimedFaults:
         free = (tick for tick in count(first) if tick not in taken)
         starts = list(islice(free, DEFERRAL_TICKS_MAX))
         return next(filter(ends_on_time, starts), starts[0])
+
+    def defer_group(self, size: int, ticks: int | None) -> None:
+        """Give the next `size` live commands, and their ends after `ticks`, consecutive ticks.
+
+        Raises `EventError` if the first would end before the last has begun.
+        """
+        if ticks is not None and ticks < size:
+            tick_ms = self._plant.config.run.tick_s * 1e3
+            raise EventError(
+                f"{ticks * tick_ms:g} ms is too short for {size} faults that begin in consecutive"
+                f" ticks; use at least {size * tick_ms:g}ms"
+            )
+        queue, next_tick = self._plant.command_queue, self._plant.tick + 1
+        taken = queue.busy_ticks(self._plant.next_command_tick) | self._restore_ticks
+        execution_tick = queue.execution_tick(next_tick, self._plant.next_command_tick)
+        first = int(max(execution_tick, self._deferred_tick + 1))
+        offsets = {start + place for start in (0, ticks or 0) for place in range(size)}
+        for start in range(first, first + GROUP_DEFERRAL_TICKS_MAX):
+            if taken.isdisjoint(start + offset for offset in offsets):
+                self.defer(start - 1)
+                return
 
     def defer(self, tick: int) -> None:
         """Note that a command was deferred to `tick`, so that later commands follow it."""

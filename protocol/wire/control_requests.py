@@ -5,12 +5,12 @@ has already executed the request repeats its reply.
 """
 
 import re
-from typing import Annotated, Any, NamedTuple
+from typing import Annotated, Any, Literal, NamedTuple
 
 import msgspec
 from msgspec import Meta, Struct
 
-from protocol.robot.events import DURATION_TICKS_MAX
+from protocol.robot.events import DURATION_TICKS_MAX, Pairs
 from protocol.robot.leader_events import Leg
 from protocol.wire.fields import field
 from protocol.wire.frames import CRC_BYTES, VERSION, ProtocolError, Reason, seal, unseal
@@ -20,8 +20,8 @@ NUMBER_MAX = 2**63 - 1
 PACE_MIN, PACE_MAX = 1e-3, 1e3
 RESUME = -1
 ATTACH_BYTES_MAX = 1900
-"""An `attach` request carries a module, so it alone may exceed the size of a frame."""
-_ATTACH = re.compile(rb'\x93%c(?:\xd9.|\xda..)\["attach",' % VERSION, re.DOTALL)
+"""An `attach` request carries a module, and `cables` a mesh's links. Others must fit a frame."""
+_LONG_REQUEST = re.compile(rb'\x93%c(?:\xd9.|\xda..)\["(?:attach|cables)",' % VERSION, re.DOTALL)
 """The start of such a request of this version."""
 
 
@@ -64,6 +64,35 @@ class LeaderOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=Tr
     """The duration of an unplug, as in `TimedOrder`."""
 
 
+class AllBoardsOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag="all"):
+    """Unplug or plug every board that allows it, in consecutive ticks. Modules are skipped.
+
+    It is one request, because ticks pass between two requests. The plant records plain commands.
+    """
+
+    action: Literal["unplug", "plug"]
+    ticks: Annotated[int, Meta(ge=1, le=DURATION_TICKS_MAX)] | None = None
+    """The duration of each board's unplug, as in `TimedOrder`."""
+
+
+class CablesOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag="cables"):
+    """Apply a `link` or `heal` command to several cables, such as a board's, in consecutive ticks.
+
+    The plant records a plain command for each cable, as it does for the events of a scenario.
+    """
+
+    cables: Annotated[list[Annotated[Pairs, Meta(min_length=1)]], Meta(min_length=1)]
+    """The directed links of each command."""
+    command: list[Any]
+    """The command as `[tag, [], field, ...]`. Each entry of `cables` replaces its empty list."""
+    ticks: Annotated[int, Meta(ge=1, le=DURATION_TICKS_MAX)] | None = None
+    """The duration of each cable's fault, as in `TimedOrder`."""
+
+
+GroupOrder = AllBoardsOrder | CablesOrder
+"""The orders that queue several commands. Release 0.6.0 has none of them."""
+
+
 class StopOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag="stop"):
     """End the run after its last completed tick, with the termination reason `stopped`."""
 
@@ -94,8 +123,10 @@ def encode_control_request(request: str, number: int) -> bytes:
 def decode_control_request(payload: bytes) -> TerminalRequest:
     """Parse a request of this version. Raises `ProtocolError`."""
     body = payload[:-CRC_BYTES]
-    attaches = len(payload) <= ATTACH_BYTES_MAX and _ATTACH.match(body) and seal(body) == payload
-    version, *_ = (VERSION,) if attaches else unseal(payload)
+    is_long = (
+        len(payload) <= ATTACH_BYTES_MAX and _LONG_REQUEST.match(body) and seal(body) == payload
+    )
+    version, *_ = (VERSION,) if is_long else unseal(payload)
     if version != VERSION:
         detail = f"this plant uses protocol version {VERSION}, not {str(version)[:20]}"
         raise ProtocolError(Reason.VERSION, detail)

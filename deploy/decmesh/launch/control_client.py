@@ -15,17 +15,18 @@ from typing import Any, Self
 
 import msgspec
 import zenoh
+from msgspec.structs import replace
 
 from decmesh.failure import FailedError
 from decmesh.launch import rigs
-from decmesh.scenario.schema.event_commands import directed_pairs
+from decmesh.scenario.link_names import named_boards, pairs_by_command
 from decmesh.scenario.ticks import ResolutionError
 from protocol.process.addresses import Reach, is_loopback, name_problem, reach
 from protocol.process.credentials import no_response_message, with_client_credentials
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
 from protocol.robot.biped import SEGMENTS
-from protocol.robot.events import Command, Pairs, Plug, tag_of
+from protocol.robot.events import Command, LinkCommand, Plug, tag_of, values_of
 from protocol.robot.leader_events import role_names
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import Security
@@ -36,6 +37,9 @@ from protocol.wire.control_requests import (
     EVENTS,
     NUMBER_MAX,
     STATUS,
+    AllBoardsOrder,
+    CablesOrder,
+    GroupOrder,
     LeaderOrder,
     PaceOrder,
     TimedOrder,
@@ -51,6 +55,7 @@ POLL_INTERVAL_S = 0.05
 OPERATOR_FILE = f"{OPERATOR}.pem"
 LATE_S_MAX = 5.0
 """Time that a tick may wait for a board before the client reports that its command is delayed."""
+ALL_BOARDS = "all"
 
 
 class LiveError(FailedError):
@@ -204,7 +209,7 @@ class ControlClient:
         """Change the pace of the simulation. Raises `LiveError`."""
         return self._request(msgspec.json.encode(order).decode())
 
-    def command(self, command: Command | TimedOrder | LeaderOrder) -> dict[str, Any]:
+    def command(self, command: Command | TimedOrder | LeaderOrder | GroupOrder) -> dict[str, Any]:
         """Send a command and return the plant's reply.
 
         The reply contains the `tick` in which the command takes effect. It may also contain
@@ -214,15 +219,24 @@ class ControlClient:
         Raises `LiveError` if the command cannot be carried out.
         """
         request = json.dumps(msgspec.to_builtins(command), separators=(",", ":"))
-        limit = ATTACH_BYTES_MAX if isinstance(command, Attach) else FRAME_BYTES_MAX
+        limit = ATTACH_BYTES_MAX if isinstance(command, Attach | CablesOrder) else FRAME_BYTES_MAX
         if len(encode_control_request(request, NUMBER_MAX)) > limit:
             line = (
                 f"the command exceeds the frame limit of {limit} bytes; put it into a"
                 " scenario as an event"
             )
             raise LiveError(ExitCode.BAD_INPUT, line)
-        reply = self._request(request)
-        if isinstance(command, Plug | Attach) and not reply.get("to_do"):
+        reply = (
+            self._request_group(command, request)
+            if isinstance(command, GroupOrder)
+            else self._request(request)
+        )
+        if isinstance(command, AllBoardsOrder) and command.action == "plug":
+            joints = self.status().joints
+            for entry in reply["boards"]:
+                if not entry.get("to_do"):
+                    self._wait_for_plug(joints.index(entry["joint"]), entry["tick"])
+        elif isinstance(command, Plug | Attach) and not reply.get("to_do"):
             self._wait_for_plug(command.board, reply["tick"])
         elif (
             isinstance(command, LeaderOrder)
@@ -231,6 +245,24 @@ class ControlClient:
         ):
             self._wait_for_plug(self.status().joints.index(reply["joint"]), reply["tick"])
         return reply
+
+    def _request_group(self, order: GroupOrder, request: str) -> dict[str, Any]:
+        """Send an order that earlier plants reject as an unknown kind. Raises `LiveError`."""
+        try:
+            return self._request(request)
+        except LiveError as error:
+            if repr(order.__struct_config__.tag) not in str(error):
+                raise
+            target, part = (
+                ("all boards", "joint")
+                if isinstance(order, AllBoardsOrder)
+                else ("a board's cables", "link")
+            )
+            line = (
+                f"the plant runs decmesh 0.6.0 or earlier, which has no command for {target}; name"
+                f" each {part}, or restart the robot with this release"
+            )
+            raise LiveError(ExitCode.REJECTED, line) from error
 
     def _wait_for_plug(self, board: int, tick: int) -> None:
         """Wait until the launcher has plugged a board in. Raises `LiveError` if that fails.
@@ -375,17 +407,23 @@ def client_for(selector: str | None) -> Iterator[ControlClient]:
         yield client
 
 
-def link_pairs(link: str, status: RobotStatus, *, one_way: bool) -> Pairs:
-    """Return the directed links that a link name denotes. Raises `LiveError`."""
+def for_links(
+    command: LinkCommand, name: str, status: RobotStatus, *, one_way: bool
+) -> LinkCommand | CablesOrder:
+    """Address a command to a link, to all links or to a board's cables. Raises `LiveError`."""
     joints = status.joints
     adjacency = tuple(
         tuple(joints.index(entry.sender) for entry in status.links if entry.receiver == joint)
         for joint in joints
     )
     try:
-        return directed_pairs(link, joints, adjacency, one_way=one_way)
+        cables = pairs_by_command(name, joints, adjacency, one_way=one_way)
     except ResolutionError as error:
         raise LiveError(ExitCode.BAD_INPUT, str(error).removeprefix("link: ")) from error
+    if named_boards(name, joints):
+        return CablesOrder(cables, values_of(command))
+    (pairs,) = cables
+    return replace(command, pairs=pairs)
 
 
 def segment_index(segment: str | None, status: RobotStatus) -> int:
@@ -399,6 +437,14 @@ def joint_index(joint: str, status: RobotStatus) -> int:
     """Return the index of a joint, or 0 in place of a leader. Raises `LiveError`."""
     index = index_of(joint, [*status.joints, *_roles(status)], "joint")
     return index if index < len(status.joints) else 0
+
+
+def board_or_all(joint: str, status: RobotStatus) -> int | None:
+    """Return the index as `joint_index` does, or None for all boards. Raises `LiveError`."""
+    if ALL_BOARDS in status.joints:
+        return joint_index(joint, status)
+    index_of(joint, [*status.joints, *_roles(status), ALL_BOARDS], "joint")
+    return None if joint == ALL_BOARDS else joint_index(joint, status)
 
 
 def leader_leg(joint: str, status: RobotStatus) -> int | None:

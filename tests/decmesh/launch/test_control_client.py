@@ -13,24 +13,32 @@ from msgspec.structs import replace
 from decmesh.cli.control import body, stimuli
 from decmesh.launch import rigs
 from decmesh.launch.control_client import (
+    ControlClient,
     LiveError,
+    board_or_all,
     decode_reply,
     decode_status,
     find_rig,
+    for_links,
     index_of,
-    link_pairs,
     segment_index,
 )
 from decmesh.launch.status import render_status
+from protocol.process.exit_codes import ExitCode
+from protocol.robot.events import EventError, LinkRepair, command_of
+from protocol.wire.control_requests import AllBoardsOrder, CablesOrder
 from protocol.wire.status import SupportStatus
 from tests.decmesh.statuses import board_status, link_status, robot_status
+
+HEAL = LinkRepair(())
+CHAIN = [link_status(*pair) for end in ("ankle", "hip") for pair in permutations(("knee", end))]
 
 
 @pytest.mark.parametrize(
     ("link", "line"),
     [
-        ("ankle", "link 'ankle'"),
-        ("", "link ''"),
+        ("toe", "board 'toe'"),
+        ("", "board ''"),
         ("toe-knee", "joint 'toe'"),
         ("ankle-knee-hip", "joint 'knee_hip'"),
         ("ankle-", "joint ''"),
@@ -40,7 +48,7 @@ from tests.decmesh.statuses import board_status, link_status, robot_status
 )
 def test_invalid_link_is_rejected_in_one_line(link: str, line: str) -> None:
     with pytest.raises(LiveError, match=line):
-        link_pairs(link, robot_status(), one_way=False)
+        for_links(HEAL, link, robot_status(), one_way=False)
 
 
 def test_dash_in_a_name_is_read_as_underscore() -> None:
@@ -50,9 +58,22 @@ def test_dash_in_a_name_is_read_as_underscore() -> None:
     links = [link_status(*pair) for pair in pairs if "hip" in pair]
     status = robot_status(boards=[board_status(joint) for joint in joints], links=links)
     for link in ("left-knee-hip", "left_knee-hip"):
-        assert link_pairs(link, status, one_way=False) == ((0, 1), (1, 0))
-    assert link_pairs("hip-right-knee", status, one_way=True) == ((1, 2),)
+        assert for_links(HEAL, link, status, one_way=False).pairs == ((0, 1), (1, 0))
+    assert for_links(HEAL, "hip-right-knee", status, one_way=True).pairs == ((1, 2),)
     assert index_of("right-knee", list(joints), "joint") == 2
+
+
+def test_a_board_stands_for_its_cables() -> None:
+    order = for_links(HEAL, "knee", robot_status(links=CHAIN), one_way=True)
+    assert order == CablesOrder([((1, 0),), ((1, 2),)], ["heal", ()])
+
+
+def test_all_means_every_board_unless_a_joint_has_that_name() -> None:
+    assert board_or_all("all", robot_status()) is None
+    named = robot_status(boards=[board_status("ankle"), board_status("all")])
+    assert board_or_all("all", named) == 1
+    with pytest.raises(LiveError, match=r"'toe'.*hip, leader, all"):
+        board_or_all("toe", robot_status())
 
 
 def test_push_defaults_to_the_trunk() -> None:
@@ -154,3 +175,15 @@ def test_unknown_keys_of_a_later_release_are_ignored():
 def test_an_invalid_status_is_reported_in_one_line(payload):
     with pytest.raises(LiveError, match=r"\Ainvalid reply from the plant: .+\Z"):
         decode_status(decode_reply(payload))
+
+
+@pytest.mark.parametrize("order", [AllBoardsOrder("plug"), CablesOrder([((0, 1),)], ["heal", ()])])
+def test_a_plant_without_group_orders_is_named_as_the_cause(order, monkeypatch):
+    def reject_as_earlier_releases_do(_client, request):
+        with pytest.raises(EventError) as unknown:
+            command_of(json.loads(request))
+        raise LiveError(ExitCode.REJECTED, str(unknown.value))
+
+    monkeypatch.setattr(ControlClient, "_request", reject_as_earlier_releases_do)
+    with pytest.raises(LiveError, match=r"0\.6\.0 or earlier"):
+        ControlClient.__new__(ControlClient).command(order)

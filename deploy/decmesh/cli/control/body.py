@@ -5,7 +5,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from decmesh.cli.control.faults import SEGMENT_HELP, RigOption, quantity, send_command
+from decmesh.cli.control.faults import SEGMENT_HELP, RigOption, quantity
+from decmesh.cli.control.sending import send_command
 from decmesh.cli.terminal import JsonOption
 from protocol.robot.body_changes import Load, Swap
 from protocol.robot.events import Command

@@ -2,14 +2,14 @@
 
 import math
 import re
-from collections.abc import Callable
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 from rich.table import Table
 
+from decmesh.cli.control.sending import duration_ticks, print_note, send_command
 from decmesh.cli.options.quantities import parse_share, parse_time
-from decmesh.cli.terminal import COLLECTED_OUTPUT, JsonOption, log, out, print_json, print_reply
+from decmesh.cli.terminal import JsonOption, out, print_json
 from decmesh.failure import FailedError
 from decmesh.launch.status import render_status
 from decmesh.scenario.pushes import directed_push
@@ -18,10 +18,10 @@ from decmesh.scenario.ticks import ResolutionError
 from protocol.process.exit_codes import ExitCode
 from protocol.process.shares import fraction
 from protocol.robot import events
-from protocol.robot.events import DELAY_TICKS_MAX, DURATION_TICKS_MAX, Command
+from protocol.robot.events import DELAY_TICKS_MAX, Command
 from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.sensors import FAULTS, SHIFTS, Faultable, FaultKind
-from protocol.wire.control_requests import LeaderOrder, TimedOrder
+from protocol.wire.control_requests import AllBoardsOrder, CablesOrder
 
 if TYPE_CHECKING:
     from decmesh.scenario.schema.sensor_faults import FaultAmounts
@@ -36,11 +36,15 @@ RigOption = Annotated[
         help="Select a robot by base port, scenario, run folder, HOST:PORT or keys folder.",
     ),
 ]
-LinkArgument = Annotated[str, typer.Argument(help="Network link, e.g. ankle-knee, or all.")]
+LinkArgument = Annotated[
+    str,
+    typer.Argument(help="Network link, e.g. ankle-knee; a joint, for its board's links; or all."),
+]
+BoardsArgument = Annotated[str, typer.Argument(help="Joint name, e.g. knee; leader; or all.")]
 JointArgument = Annotated[str, typer.Argument(help="Joint name, e.g. knee, or leader.")]
 OneWayOption = Annotated[
     bool,
-    typer.Option("--one-way", help="Affect only frames sent from the first joint to the second."),
+    typer.Option("--one-way", help="Affect only frames that the first, or only, joint sends."),
 ]
 ForOption = Annotated[
     str | None,
@@ -115,6 +119,8 @@ def cut(
 ) -> None:
     """Cut a link, so that it drops every frame.
 
+    With a joint, cut all links of its board, which keeps driving: decmesh cut knee
+
     Example: decmesh cut ankle-knee --for 500ms
     """
     _change_link(link, {"cut": 1.0}, rig, duration, one_way=one_way, as_json=as_json)
@@ -126,15 +132,15 @@ def heal(
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Remove all faults from one link or from all links.
+    """Remove all faults from one link, a board's links or all links.
 
     Example: decmesh heal
     """
 
-    def command(status: "RobotStatus") -> Command:
-        from decmesh.launch.control_client import link_pairs
+    def command(status: "RobotStatus") -> Command | CablesOrder:
+        from decmesh.launch.control_client import for_links
 
-        return events.LinkRepair(link_pairs(link, status, one_way=one_way))
+        return for_links(events.LinkRepair(()), link, status, one_way=one_way)
 
     send_command(command, rig, as_json=as_json)
 
@@ -149,7 +155,7 @@ def loss(
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Drop frames at random on one link or on all links.
+    """Drop frames at random on one link, a board's links or all links.
 
     Example: decmesh loss 20% knee-hip --for 2s
     """
@@ -171,26 +177,28 @@ def delay(
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Delay every frame on one link or on all links.
+    """Delay every frame on one link, a board's links or all links.
 
     Example: decmesh delay 5ms ankle-knee
     """
     delay_s = parse_time(time, is_short=True)
 
-    def command(status: "RobotStatus") -> Command:
-        from decmesh.launch.control_client import link_pairs
+    def command(status: "RobotStatus") -> Command | CablesOrder:
+        from decmesh.launch.control_client import for_links
         from decmesh.scenario.link_delays import LinkTiming
 
-        pairs, tick_ms = link_pairs(link, status, one_way=one_way), 1e3 * status.tick_s
+        tick_ms = 1e3 * status.tick_s
         timing = LinkTiming(tick_ms, status.ready_ms, status.bus is not None)
         ticks = timing.late_ticks(1e3 * delay_s)
         if delay_s < 0.0 or ticks > DELAY_TICKS_MAX:
             raise typer.BadParameter(
                 f"delay {time!r} must be 0 to {DELAY_TICKS_MAX * tick_ms:g} ms"
             )
+        change = events.LinkChange((), {"delay_ticks": float(ticks)})
+        order = for_links(change, link, status, one_way=one_way)
         for note in timing.notes("delay", 1e3 * delay_s):
-            (log if as_json or COLLECTED_OUTPUT.get() is None else print_reply)(note)
-        return events.LinkChange(pairs, {"delay_ticks": float(ticks)})
+            print_note(note, as_json=as_json)
+        return order
 
     send_command(command, rig, duration, as_json=as_json)
 
@@ -240,7 +248,13 @@ def reference(
     Example: decmesh reference hip 5deg
     """
     rad = quantity(angle, "angle")
-    _send_for_joint(joint, lambda board: events.ReferenceChange(board, rad), rig, as_json=as_json)
+
+    def command(status: "RobotStatus") -> Command:
+        from decmesh.launch.control_client import joint_index
+
+        return events.ReferenceChange(joint_index(joint, status), rad)
+
+    send_command(command, rig, as_json=as_json, joint=joint)
 
 
 def sensor(
@@ -312,14 +326,14 @@ def motor(
     def command(status: "RobotStatus") -> Command:
         from decmesh.launch.control_client import joint_index
 
-        ticks = 0 if duration_s is None else _duration_ticks(duration_s, status.tick_s)
+        ticks = 0 if duration_s is None else duration_ticks(duration_s, status.tick_s)
         return events.MotorFault(joint_index(joint, status), fault, size, ticks)
 
     send_command(command, rig, as_json=as_json, joint=joint)
 
 
 def unplug(
-    joint: JointArgument,
+    joint: BoardsArgument,
     duration: ForOption = None,
     rig: RigOption = None,
     as_json: JsonOption = False,
@@ -329,13 +343,22 @@ def unplug(
     Its process is killed. A board that was started by hand leaves the run
     instead, and waits for a plug.
 
+    To simulate a power failure: decmesh unplug all --for 200ms
+
     Example: decmesh unplug knee --for 1s
     """
-    _send_for_joint(joint, events.Unplug, rig, duration, as_json=as_json)
+
+    def command(status: "RobotStatus") -> Command | AllBoardsOrder:
+        from decmesh.launch.control_client import board_or_all
+
+        board = board_or_all(joint, status)
+        return AllBoardsOrder("unplug") if board is None else events.Unplug(board)
+
+    send_command(command, rig, duration, as_json=as_json, joint=joint)
 
 
 def plug(
-    joint: JointArgument,
+    joint: BoardsArgument,
     rig: RigOption = None,
     as_json: JsonOption = False,
     module: ModuleOption = None,
@@ -347,10 +370,14 @@ def plug(
     Example: decmesh plug knee
     """
 
-    def command(status: "RobotStatus") -> Command:
-        from decmesh.launch.control_client import joint_index
+    def command(status: "RobotStatus") -> Command | AllBoardsOrder:
+        from decmesh.launch.control_client import board_or_all
 
-        board = joint_index(joint, status)
+        board = board_or_all(joint, status)
+        if board is None:
+            if module is not None:
+                raise typer.BadParameter("--module does not apply to all; name a socket")
+            return AllBoardsOrder("plug")
         return events.Plug(board) if module is None else _attachment(board, module, status.tick_s)
 
     send_command(command, rig, as_json=as_json, joint=joint)
@@ -416,28 +443,12 @@ def _change_link(
     one_way: bool,
     as_json: bool,
 ) -> None:
-    def command(status: "RobotStatus") -> Command:
-        from decmesh.launch.control_client import link_pairs
+    def command(status: "RobotStatus") -> Command | CablesOrder:
+        from decmesh.launch.control_client import for_links
 
-        return events.LinkChange(link_pairs(link, status, one_way=one_way), changes)
+        return for_links(events.LinkChange((), changes), link, status, one_way=one_way)
 
     send_command(command, rig, duration, as_json=as_json)
-
-
-def _send_for_joint(
-    joint: str,
-    build: Callable[[int], Command],
-    rig: str | None,
-    duration: str | None = None,
-    *,
-    as_json: bool,
-) -> None:
-    def command(status: "RobotStatus") -> Command:
-        from decmesh.launch.control_client import joint_index
-
-        return build(joint_index(joint, status))
-
-    send_command(command, rig, duration, as_json=as_json, joint=joint)
 
 
 def _attachment(board: int, source: str, tick_s: float) -> Attach:
@@ -496,61 +507,3 @@ def _parse_shift(parameter: Amount, text: str, kind: str) -> "FaultAmounts":
         limit = FaultAmounts.model_json_schema()["properties"][parameter.key]["anyOf"][0]["maximum"]
         line = f"--amount {text!r} is too large; use at most ±{limit:g}{next(iter(units))}"
         raise typer.BadParameter(line) from error
-
-
-def _request(
-    command: Command, leg: int | None, duration_s: float | None, tick_s: float
-) -> Command | TimedOrder | LeaderOrder:
-    """Address a command to a leg's leader, and limit its duration. Raises `typer.BadParameter`."""
-    ticks = None if duration_s is None else _duration_ticks(duration_s, tick_s)
-    if leg is None:
-        return command if ticks is None else TimedOrder(ticks, events.values_of(command))
-    if isinstance(command, Attach):
-        raise typer.BadParameter("--module does not apply to a leader; name a socket")
-    return LeaderOrder(leg, events.values_of(command), ticks)
-
-
-def _duration_ticks(duration_s: float, tick_s: float) -> int:
-    """Round the value of --for to whole ticks. Raises `typer.BadParameter`."""
-    if not 0.0 < duration_s <= DURATION_TICKS_MAX * tick_s:
-        line = f"{duration_s:g} s must be above 0 and at most {DURATION_TICKS_MAX * tick_s:g} s"
-        raise typer.BadParameter(line, param_hint="--for")
-    return max(1, round(duration_s / tick_s))
-
-
-def send_command(
-    command: "Callable[[RobotStatus], Command]",
-    rig: str | None,
-    duration: str | None = None,
-    *,
-    as_json: bool,
-    joint: str = "",
-) -> None:
-    """Build a command from the plant's status, send it, and print when it takes effect.
-
-    If `joint` names a leader, the plant chooses the command's board.
-    """
-    from decmesh.launch import control_client
-
-    duration_s = None if duration is None else quantity(duration, "time")
-    with control_client.client_for(rig) as client:
-        now = client.status()
-        order = command(now)
-        leg = control_client.leader_leg(joint, now)
-        reply = client.command(_request(order, leg, duration_s, now.tick_s))
-    at_s = reply["tick"] * now.tick_s
-    if as_json:
-        print_json({**reply, "at_s": at_s})
-        return
-    line = f"takes effect in tick {reply['tick']} ({at_s:.3f} s)"
-    if "joint" in reply:
-        line = f"{reply['joint']}: {line}"
-    if reply.get("until_tick", 0) >= now.ticks:
-        line += ", until the end of the run"
-    elif "until_tick" in reply:
-        line += f", until tick {reply['until_tick']} ({reply['until_tick'] * now.tick_s:.3f} s)"
-    if "waits_for" in reply:
-        line += f"; tick {reply['open_tick']} waits for {', '.join(reply['waits_for'])}"
-    print_reply(line)
-    if reply.get("to_do"):
-        print_reply(f"then {reply['to_do']}")

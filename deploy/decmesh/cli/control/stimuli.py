@@ -5,7 +5,8 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from decmesh.cli.control.faults import SEGMENT_HELP, RigOption, quantity, send_command
+from decmesh.cli.control.faults import SEGMENT_HELP, RigOption, quantity
+from decmesh.cli.control.sending import send_command
 from decmesh.cli.terminal import JsonOption
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.settings import value_of
