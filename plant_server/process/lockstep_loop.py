@@ -77,6 +77,10 @@ class PlantLockstepLoop:
     def step(self) -> None:
         """Wait until the next tick is due, apply its command and run it, or a block of ticks."""
         self._wait_until_due()
+        if not any(self.lockstep.plant.roster.incarnations):
+            # Events are handled while a tick waits for boards, so `plug` would never be received.
+            with suppress(Empty):
+                self.boards.handle(self._network.events.get(timeout=0.0))
         self._between_ticks()
         native = self._native
         if native is None or (stop_tick := native.stop_tick(self._pace)) is None:
