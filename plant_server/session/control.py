@@ -21,6 +21,7 @@ from plant_server.session.group_orders import (
     cable_commands,
     cables_reply,
     select_boards,
+    without_empty_sockets,
 )
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
@@ -156,7 +157,8 @@ class Control:
 
     def _schedule_for_all(self, order: AllBoardsOrder) -> dict[str, Any]:
         """Queue a command for each board that allows it; reject the order if none does."""
-        commands, skipped = select_boards(self.driver.plant, self.watch, order)
+        tick = self.timed_faults.first_free_tick()
+        commands, skipped = select_boards(self.driver.plant, self.watch, order, tick)
         if commands:
             self.timed_faults.defer_group(len(commands), order.ticks)
         replies = {}
@@ -164,21 +166,23 @@ class Control:
             try:
                 replies[command.board] = self._schedule_for(command, order.ticks)
             except EventError as error:  # Another event or the end of the run precedes its tick.
-                skipped[command.board] = str(error)
+                skipped[command.board] = f"{self.watch.joints[command.board]}: {error}"
         if not replies:
             reasons = "; ".join(dict.fromkeys(skipped[board] for board in sorted(skipped)))
             raise EventError(f"no board to {order.action}: {reasons}")
         return boards_reply(replies, skipped, self.watch.joints)
 
     def _schedule_for_cables(self, order: CablesOrder) -> dict[str, Any]:
-        commands, joints = cable_commands(order), self.watch.joints
+        plant, joints, commands = self.driver.plant, self.watch.joints, cable_commands(order)
         for command in commands:
-            check_event(command, joints, self.driver.plant.roster.adjacency)
+            check_event(command, joints, plant.roster.adjacency)
+        last_tick = self.timed_faults.first_free_tick() + (order.ticks or plant.config.run.ticks)
+        commands = without_empty_sockets(plant, commands, last_tick)
         self.timed_faults.defer_group(len(commands), order.ticks)
         replies = [self._schedule_for(commands[0], order.ticks)]
         with suppress(EventError):  # Only the end of the run can reject a valid link command.
             replies.extend(self._schedule_for(command, order.ticks) for command in commands[1:])
-        return cables_reply(replies, order.cables, joints)
+        return cables_reply(replies, commands, joints)
 
     def _schedule_for(self, command: Command, ticks: int | None) -> dict[str, Any]:
         """Queue a command for a number of ticks, or without an end. Raises `EventError`."""

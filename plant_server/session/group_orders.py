@@ -11,7 +11,8 @@ from msgspec.structs import replace
 from plant_server.session.plant import Plant
 from plant_server.session.queued import QueuedState
 from plant_server.session.watch import PlantWatch
-from protocol.robot.events import EventError, LinkCommand, Pairs, Plug, Unplug, command_of
+from protocol.robot.events import EventError, LinkCommand, LinkRepair, Plug, Unplug, command_of
+from protocol.robot.modules import Attach
 from protocol.wire.control_requests import AllBoardsOrder, CablesOrder
 
 Reply = dict[str, Any]
@@ -20,10 +21,10 @@ ENTRY_KEYS = "tick", "until_tick", "to_do"
 
 
 def select_boards(
-    plant: Plant, watch: PlantWatch, order: AllBoardsOrder
+    plant: Plant, watch: PlantWatch, order: AllBoardsOrder, tick: int
 ) -> tuple[list[Plug | Unplug], dict[int, str]]:
-    """Return the commands for the boards that allow them, and why each other board is skipped."""
-    queued = QueuedState(plant, watch.plugs, plant.tick + 1)
+    """Return the commands for the boards that allow them in `tick`, and why others are skipped."""
+    queued = QueuedState(plant, watch.plugs, tick)
     modules = plant.sockets.plan_after(queued.commands).modules
     skipped = {socket: f"{watch.joints[socket]} holds a module" for socket in modules}
     commands: list[Plug | Unplug] = []
@@ -50,6 +51,27 @@ def cable_commands(order: CablesOrder) -> list[LinkCommand]:
     return [replace(command, pairs=pairs) for pairs in order.cables]
 
 
+def without_empty_sockets(
+    plant: Plant, commands: list[LinkCommand], last_tick: int
+) -> list[LinkCommand]:
+    """Leave out the faults of cables to sockets that stay empty, which would be lost events.
+
+    Raises `EventError` if no command remains.
+    """
+    queued = plant.command_queue.due_by(last_tick)
+    filled = {command.board for command in queued if isinstance(command, Plug | Attach)}
+    empty = {socket for socket in plant.sockets.boards if plant.sockets.is_empty(socket)} - filled
+    remaining = [
+        command
+        for command in commands
+        if isinstance(command, LinkRepair) or all(map(empty.isdisjoint, command.pairs))
+    ]
+    if not remaining:
+        names = ", ".join(plant.config.joints[i] for i in commands[0].pairs[0] if i in empty)
+        raise EventError(f"{names} is an empty socket; plug a module in first")
+    return remaining
+
+
 def boards_reply(replies: dict[int, Reply], skipped: dict[int, str], joints: list[str]) -> Reply:
     """Combine the replies to the commands of several boards."""
     return {
@@ -61,13 +83,13 @@ def boards_reply(replies: dict[int, Reply], skipped: dict[int, str], joints: lis
     }
 
 
-def cables_reply(replies: list[Reply], cables: list[Pairs], joints: list[str]) -> Reply:
-    """Combine the replies to the first commands of a `CablesOrder`."""
+def cables_reply(replies: list[Reply], commands: list[LinkCommand], joints: list[str]) -> Reply:
+    """Combine the replies to the commands of several cables; the run may end before the last."""
     links = [
         {"link": f"{joints[sender]}-{joints[receiver]}", **_entry(reply)}
-        for reply, pairs in zip(replies, cables, strict=False)
-        for sender, receiver in pairs
-        if sender < receiver or (receiver, sender) not in pairs
+        for reply, command in zip(replies, commands, strict=False)
+        for sender, receiver in command.pairs
+        if sender < receiver or (receiver, sender) not in command.pairs
     ]
     return {**_combined(replies), "links": links}
 

@@ -50,10 +50,16 @@ class TimedFaults:
             and ends_on_time(execution_tick)
         ):
             return None
-        first = int(max(execution_tick, self._deferred_tick + 1))
+        first = self.first_free_tick()
         free = (tick for tick in count(first) if tick not in taken)
         starts = list(islice(free, DEFERRAL_TICKS_MAX))
         return next(filter(ends_on_time, starts), starts[0])
+
+    def first_free_tick(self) -> int:
+        """Return the earliest tick for a live command, which follows all earlier live commands."""
+        plant = self._plant
+        execution_tick = plant.command_queue.execution_tick(plant.tick + 1, plant.next_command_tick)
+        return int(max(execution_tick, self._deferred_tick + 1))
 
     def defer_group(self, size: int, ticks: int | None) -> None:
         """Give the next `size` live commands, and their ends after `ticks`, consecutive ticks.
@@ -66,10 +72,9 @@ class TimedFaults:
                 f"{ticks * tick_ms:g} ms is too short for {size} faults that begin in consecutive"
                 f" ticks; use at least {size * tick_ms:g}ms"
             )
-        queue, next_tick = self._plant.command_queue, self._plant.tick + 1
-        taken = queue.busy_ticks(self._plant.next_command_tick) | self._restore_ticks
-        execution_tick = queue.execution_tick(next_tick, self._plant.next_command_tick)
-        first = int(max(execution_tick, self._deferred_tick + 1))
+        plant = self._plant
+        taken = plant.command_queue.busy_ticks(plant.next_command_tick) | self._restore_ticks
+        first = self.first_free_tick()
         offsets = {start + place for start in (0, ticks or 0) for place in range(size)}
         for start in range(first, first + GROUP_DEFERRAL_TICKS_MAX):
             if taken.isdisjoint(start + offset for offset in offsets):

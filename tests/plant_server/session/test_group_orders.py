@@ -15,7 +15,7 @@ from protocol.wire.control_requests import (
     decode_control_request,
     encode_control_request,
 )
-from tests.plant_server.session.test_queued import HEAD, KNEE, PUSH, PausedRobot, timed
+from tests.plant_server.session.test_queued import HEAD, KNEE, NECK, PUSH, PausedRobot, timed
 
 BOARDS = range(3)
 CABLES = [((0, 1), (1, 0)), ((1, 2), (2, 1))]
@@ -75,6 +75,13 @@ def test_plugging_all_shortens_the_outage():
     assert robot.step(20) == outages(1, 3)
 
 
+def test_an_order_follows_commands_that_were_deferred():
+    robot = PausedRobot()
+    for order in (CablesOrder(CABLES, CUT), Unplug(KNEE), AllBoardsOrder("unplug")):
+        robot.send(order)
+    assert [entry["tick"] for entry in robot.send(AllBoardsOrder("plug"))["boards"]] == [6, 7, 8]
+
+
 def test_a_timed_fault_of_cables_restores_each_after_its_duration():
     robot = PausedRobot()
     links = robot.send(CablesOrder(CABLES, CUT, 4))["links"]
@@ -84,6 +91,14 @@ def test_a_timed_fault_of_cables_restores_each_after_its_duration():
         for tick, cut in ((1, 1.0), (5, 0.0))
         for place, pairs in enumerate(CABLES)
     ]
+
+
+def test_a_cable_to_a_socket_is_left_out_while_that_stays_empty():
+    robot, cables = PausedRobot(), [CABLES[1], ((2, NECK), (NECK, 2))]
+    assert "neck is an empty socket" in robot.send(CablesOrder(cables[1:], CUT, 5))["refused"]
+    assert len(robot.send(CablesOrder(cables, CUT, 5))["links"]) == 1
+    assert len(robot.send(CablesOrder(cables, CUT))["links"]) == 2  # The scenario attaches one.
+    assert len(robot.send(CablesOrder(cables, HEAL))["links"]) == 2
 
 
 def test_the_end_of_the_run_skips_the_remaining_commands():

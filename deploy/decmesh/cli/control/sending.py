@@ -44,7 +44,7 @@ def send_command(
     else:
         _print_effect(reply, now)
     for entry in reply.get("skipped", ()):
-        print_note(f"skipped {entry['joint']}: {entry['reason']}", as_json=as_json)
+        print_note(f"skipped: {entry['reason']}", as_json=as_json)
 
 
 def print_note(note: str, *, as_json: bool) -> None:
