@@ -31,7 +31,7 @@ from decmesh.scenario.schema.event_commands import (
     jitter_shares,
     rounded_delays,
 )
-from decmesh.scenario.schema.event_tables import AnyEvent
+from decmesh.scenario.schema.event_tables import AnyEvent, SeriesTable
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.tabular.columns import Floats
 from module_agent.assembly import build_board
@@ -330,6 +330,7 @@ class Robot:
         Args:
             what: The event type, as in the `do` key.
             **event: The other keys. `at_s` counts from now, not from the start, and defaults to 0.
+                A series (`every_s` and `count`) belongs in the scenario, and is rejected.
 
         Raises:
             EventError: The event is invalid, or cannot take effect after the events that precede
@@ -339,6 +340,11 @@ class Robot:
         event = in_key_unit("event", event)
         try:
             event_table = _EVENT_ADAPTER.validate_python({"do": what, "at_s": 0.0, **event})
+            if isinstance(event_table, SeriesTable) and event_table.count is not None:
+                raise EventError(
+                    "every_s and count are not supported in Robot.do; put the series in the"
+                    " scenario's events, or call do once per occurrence with its at_s"
+                )
             self._check_start(event_table.at_s)
             number = self._plant.link_stack.new_number()
             self._calls.append((self.tick, []))

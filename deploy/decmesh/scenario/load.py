@@ -22,7 +22,7 @@ from decmesh.scenario.automatic_rounds import (
 )
 from decmesh.scenario.conflicts import event_context, find_conflicts, with_two_legs
 from decmesh.scenario.event_series import occurrences
-from decmesh.scenario.link_events import resolve_events
+from decmesh.scenario.link_events import ResolvedEvents, resolve_events
 from decmesh.scenario.messages.board_places import with_board_places
 from decmesh.scenario.messages.error_sources import attributed
 from decmesh.scenario.messages.validation_errors import error_lines
@@ -328,23 +328,18 @@ def _resolve(
         ready_ms=table.network.ready_ms,
         has_bus=bus is not None,
     )
-    link_faults, events, link_schedule, late_plugs, leader_events, skip_notes = resolve_events(
+    timed = resolve_events(
         table.link, [each for event in table.event for each in occurrences(event)], context
     )
     return Scenario(
         name=name,
         description=table.description,
         run=_run(table.run),
-        rig=replace(
-            _rig(table, sources),
-            link_schedule=link_schedule,
-            late_plugs=late_plugs,
-            skip_notes=skip_notes,
-        ),
+        rig=_rig(table, sources, timed),
         election=_election(table, network, sources, realtime.ticks_per_round if realtime else 1),
-        link_faults=link_faults,
-        events=events,
-        leader_events=leader_events,
+        link_faults=timed.link_faults,
+        events=timed.events,
+        leader_events=timed.leader_events,
         boards=tuple(boards),
         link_names=tuple(board.link.name for board in table.board),
         realtime=realtime,
@@ -374,7 +369,7 @@ def _with_substeps(path: Path, table: ScenarioTable, resolved: Scenario) -> Scen
     return resolved
 
 
-def _rig(table: ScenarioTable, sources: dict[str, Source]) -> RigSettings:
+def _rig(table: ScenarioTable, sources: dict[str, Source], timed: ResolvedEvents) -> RigSettings:
     return RigSettings(
         name=table.rig.name,
         host=table.rig.host,
@@ -392,6 +387,9 @@ def _rig(table: ScenarioTable, sources: dict[str, Source]) -> RigSettings:
         commands={board.joint: tuple(board.command) for board in table.board if board.command},
         firmware={board.joint: path for board in table.board if (path := firmware_path(board))},
         serial=serial_ports(table.board, two_legs=table.body.legs > 1),
+        link_schedule=timed.link_schedule,
+        late_plugs=timed.late_plugs,
+        skip_notes=timed.skip_notes,
     )
 
 

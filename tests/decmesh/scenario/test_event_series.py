@@ -159,3 +159,8 @@ def test_occurrences_that_cannot_act_make_a_test_inconclusive(tmp_path: Path) ->
     (check,) = decmesh.test(scenario.save(tmp_path / "late.toml")).checks
     assert check.status == "inconclusive"
     assert len(check.details) < 25 < len(check.reasons)
+
+
+def test_a_running_robot_rejects_a_series_by_name() -> None:
+    with pytest.raises(decmesh.EventError, match="every_s and count"):
+        decmesh.Robot("paper").do("cut", link="ankle-knee", duration_s=0.1, every_s=1, count=2)
