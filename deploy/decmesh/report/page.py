@@ -107,7 +107,15 @@ class Remark:
     group_class = ""
 
 
-Block = Figure | PageTable | Remark
+@dataclass(frozen=True, slots=True)
+class Listing:
+    """Lines that the reader can copy into a file."""
+
+    text: str
+    group_class = ""
+
+
+Block = Figure | PageTable | Remark | Listing
 
 
 @dataclass(frozen=True, slots=True)
@@ -198,11 +206,12 @@ class Page:
         )
         environment.tests["figure"] = lambda block: isinstance(block, Figure)
         environment.tests["table"] = lambda block: isinstance(block, PageTable)
+        environment.tests["listing"] = lambda block: isinstance(block, Listing)
         return environment.from_string(template).render(page=self)
 
 
 def _check(block: Block) -> None:
-    if isinstance(block, Remark):
+    if isinstance(block, Remark | Listing):
         return
     assert block.reading.strip(), f"{block.title}: missing caption"
     if isinstance(block, PageTable):

@@ -13,6 +13,7 @@ from decmesh.report.page import (
     Figure,
     Headline,
     Image,
+    Listing,
     Opening,
     Page,
     PageTable,
@@ -20,6 +21,7 @@ from decmesh.report.page import (
     Section,
     Severity,
 )
+from decmesh.scenario.messages import suggested_table
 from decmesh.tolerance.searches.results import (
     Finding,
     LossResult,
@@ -49,6 +51,7 @@ def stress_page(result: StressResult) -> Page:
                 ("loss", "Loss", _loss(result.loss) if result.loss else ()),
                 ("bursts", "Loss in bursts", _loss(result.bursts) if result.bursts else ()),
                 ("combinations", "Combinations", _combinations(result)),
+                ("suggested", suggested_table.TITLE, _suggested_claims(result)),
                 ("untested", "Not tested", _untested(result)),
                 ("findings", "Running a finding", _command(result)),
             )
@@ -274,6 +277,13 @@ def _combination_table(search: SearchResult) -> PageTable:
 def _event_rows(finding: Finding) -> Iterator[tuple[str, str, str]]:
     for number, fault in enumerate(finding.faults):
         yield finding.scenario.name, fault, "" if number else result_text.failure_kinds(finding)
+
+
+def _suggested_claims(result: StressResult) -> Iterator[Block]:
+    if result.suggested_claims:
+        yield Remark(suggested_table.MARGIN_NOTE)
+        yield Listing(suggested_table.table_text(result.suggested_claims))
+        yield Remark(suggested_table.ADVICE)
 
 
 def _untested(result: StressResult) -> Iterator[Block]:

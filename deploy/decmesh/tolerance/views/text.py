@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from rich.table import Table
 from rich.text import Text
 
+from decmesh.scenario.messages import suggested_table
 from decmesh.studies.tables import titled_table
 from decmesh.tolerance.searches.results import LossResult, SearchResult, StressResult, ToleranceRow
 from decmesh.tolerance.views import claim_text, result_text
@@ -41,6 +42,7 @@ def stress_output(result: StressResult) -> Iterator[Part]:
         [result_text.ONE_LEG]
         if result.legs == 1 and result.runs and result.baseline is None
         else (),
+        _suggested_claims(result),
         _command(result),
         () if result.complete else [result_text.UNFINISHED],
     ]
@@ -167,6 +169,18 @@ def _untested(result: StressResult) -> Iterator[Part]:
         previous, more = reason, len(targets) - TARGETS_SHOWN
         names = ", ".join(targets[:TARGETS_SHOWN]) + (f" and {more} more" if more > 0 else "")
         yield f"  {names}: {faults}"
+
+
+def _suggested_claims(result: StressResult) -> Iterator[Part]:
+    if result.suggested_claims:
+        yield _heading(suggested_table.TITLE)
+        yield suggested_table.MARGIN_NOTE
+        yield ""
+        yield from suggested_table.table_text(result.suggested_claims).splitlines()
+        yield ""
+        yield suggested_table.ADVICE
+    elif result.tolerance and result.complete:
+        yield suggested_table.NO_TABLE
 
 
 def _command(result: StressResult) -> Iterator[Part]:
