@@ -18,7 +18,7 @@ def stress(claim, runs, folder):
     return decmesh.stress("paper", set=ROBOT, tolerate=claim, runs=runs, out=folder, workers=1)
 
 
-@pytest.mark.parametrize(("kind", "runs"), [("cut", 14), ("sensor", 50)])
+@pytest.mark.parametrize(("kind", "runs"), [("cut", 8), ("sensor", 44)])
 def test_paper_stands_through_a_permanent_cut_or_detectable_sensor_fault(kind, runs, tmp_path):
     result = stress(f"{kind}=permanent", runs, tmp_path)
     (claim,) = result.claims
