@@ -111,8 +111,8 @@ TolerateOption = Annotated[
     typer.Option(
         metavar="KIND=LIMIT",
         help=(
-            "Test only this claim, e.g. loss=20% or cut=100ms, and exit with code"
-            f" {ExitCode.VIOLATED:d} unless it is confirmed. Repeatable."
+            "Test only this claim, e.g. loss=20%, cut=permanent or 'unplug ankle=200ms', and exit"
+            f" with code {ExitCode.VIOLATED:d} unless it is confirmed. Repeatable."
         ),
     ),
 ]

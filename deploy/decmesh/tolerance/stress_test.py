@@ -63,6 +63,7 @@ from decmesh.tolerance.searches.untested import (
     unnamed_parts,
     untested_faults,
 )
+from decmesh.tolerance.suggested_claims import suggested_claims
 from decmesh.tolerance.trials.budget import Budget, drive
 from decmesh.tolerance.trials.trial import Trial, TrialResult
 from decmesh.work_count import WorkCount
@@ -221,6 +222,7 @@ class StressTest:
             search=None,
             notes=[],
             untested=[],
+            suggested_claims={},
             legs=len(self.scenario.legs),
         )
 
@@ -256,7 +258,14 @@ class StressTest:
             late_baseline=fall and execution.findings.save("no-fault", Plan(), fall),
             notes=[*notes, *self._link_notes(), *execution.folder.notes()],
             untested=untested + unnamed_parts(self.scenario, claimed),
+            suggested_claims=self._suggested_claims(result, execution),
         )
+
+    def _suggested_claims(self, result: StressResult, execution: Execution) -> dict[str, str]:
+        """Suggest none if `decmesh test` would fail the robot without added faults."""
+        if execution.is_stopped or execution.runner.late_failure():
+            return {}
+        return suggested_claims(result, self.subject)
 
     def _with_limits(
         self, result: StressResult, times: StartTimes, execution: Execution

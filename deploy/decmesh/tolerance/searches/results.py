@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
+from decmesh.scenario.messages import suggested_table
 from decmesh.tabular.brief_repr import all_fields, brief_repr
 from decmesh.tabular.json_types import to_json_types
 from decmesh.tolerance.plans.claims import Claim
@@ -227,6 +228,8 @@ class StressResult(NamedTuple):
     """A fall without added faults after the end of the scenario, in which case no claim holds."""
     complete: bool = True
     """False if the time limit or Ctrl-C stopped the test. The results are then provisional."""
+    suggested_claims: dict[str, str] = {}  # noqa: RUF012 - a test returns its own dictionary
+    """The `[tolerate]` table that these results support. Only a test of the claims confirms it."""
 
     @property
     def has_findings(self) -> bool:
@@ -278,7 +281,10 @@ class StressResult(NamedTuple):
         return brief_repr(f"StressResult of {self.scenario}: {runs}", problems)
 
     def __str__(self) -> str:
-        return all_fields(self)
+        if not self.suggested_claims:
+            return all_fields(self)
+        table = suggested_table.table_text(self.suggested_claims)
+        return f"{all_fields(self)}\n\n{table}\n\n{suggested_table.ADVICE}"
 
 
 def _problems(result: StressResult) -> Iterator[str]:
