@@ -384,7 +384,11 @@ class Robot:
         found = members(event, steps, context, occupied, is_filled_before)
         if not found.steps:
             raise EventError(f"{event.do} all {found.note}")
-        return found
+        # The ends move with the starts, which wait for the commands that are due before them.
+        start = found.steps[0][0]
+        due_tick = self.tick + start
+        delay = plant.command_queue.execution_tick(due_tick, plant.next_command_tick) - due_tick
+        return found._replace(steps=[(at + delay * (at > start), step) for at, step in found.steps])
 
     def _check_start(self, at_s: float) -> None:
         """Raise `EventError` if a run that has time left would end within `at_s` from now."""

@@ -60,9 +60,8 @@ def stress(
         faults: Search for combinations of this many faults instead.
         push_n: Add a push of up to this force to each combination.
         random: Sample this many combinations, and estimate the share that fails.
-        tolerate: Test only these claims, e.g. `["loss=20%", "cut=100ms"]` or `{"cut": "100ms"}`.
-            A claim can name parts and be permanent, as in `{"cut knee-hip": "permanent"}`.
-            `StressResult.claims_hold` is the verdict.
+        tolerate: Test only these claims, e.g. `["loss=20%", "unplug ankle=200ms"]` or
+            `{"cut": "permanent"}`. `StressResult.claims_hold` is the verdict.
         time_s: Start no run after this time. `StressResult.complete` is then false.
         out: The output folder; runs already in it are reused. Default: a new folder in `runs/`.
         scheduler: The address of a Dask scheduler. Default: this machine.

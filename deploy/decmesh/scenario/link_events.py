@@ -5,7 +5,8 @@ from itertools import groupby
 from operator import itemgetter
 from typing import NamedTuple
 
-from decmesh.scenario.board_groups import Timed, scheduled_members
+from decmesh.scenario.board_groups import Timed, is_group, scheduled_members
+from decmesh.scenario.queue_delays import with_full_durations
 from decmesh.scenario.schema.event_commands import (
     EventContext,
     commands,
@@ -77,6 +78,8 @@ def resolve_events(
     )
     by_table = [commands(table, context, i) for i, table in enumerate(tables, 1)]
     written, skip_notes = scheduled_members(tables, by_table, context)
+    if any(is_group(table, context) for table in tables):
+        written = with_full_durations(written, by_table)
     scheduled, leader_events = _split(
         _with_steps(written, [step for step in steps if step.due_tick])
     )

@@ -60,7 +60,7 @@ def test_only_the_named_motor_needs_a_torque_limit():
     ("key", "named"),
     [
         ("unplug toe", "'toe' matches no part; choose from ankle, knee, hip$"),
-        ("cut knee", "choose from ankle-knee, knee-hip$"),
+        ("cut knee", "choose from ankle-knee, knee-hip; knee-"),
         ("imu knee", "choose from hip.imu$"),
         ("loss knee-hip", "all links at once; remove 'knee-hip'"),
         ("cut-all all", "all links at once"),

@@ -48,6 +48,8 @@ def claimed_targets(targets: Sequence[Target], claim: Claim, joints: Sequence[st
     if not selected:
         valid = (each.name for each in targets if each.traits.is_directed == is_directed)
         problem = f"{claim.parts!r} matches no part; choose from {', '.join(dict.fromkeys(valid))}"
+        if claim.parts in joints and targets[0].traits.part is LINK:
+            problem += f"; {claim.parts}-* selects each cable of that board in turn"
         raise invalid_claim(claim.text, problem)
     return selected
 

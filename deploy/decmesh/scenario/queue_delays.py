@@ -1,0 +1,38 @@
+"""The full duration of timed faults whose start waits in the queue.
+
+The plant executes one command per tick (S15). A fault that starts late would still end on time, so
+a group's commands could shorten another fault by several ticks, and the reverse. In a scenario with
+a group, each end therefore moves with its start. Other scenarios keep their ticks, and so their
+digests.
+"""
+
+from collections.abc import Iterable, Sequence
+from heapq import heappop, heappush
+
+from decmesh.scenario.board_groups import Timed
+
+
+def with_full_durations(
+    written: Sequence[Timed], by_table: Iterable[Sequence[Timed]]
+) -> list[Timed]:
+    """Postpone the ends that would come too soon. `written` has the objects of `by_table`."""
+    starts: dict[int, tuple[int, int]] = {}  # By the id of an end: that of its start, and the ticks
+    for steps in by_table:
+        first_tick = steps[0][0] if steps else 0
+        begun = [command for tick, command in steps if tick == first_tick]
+        ends = [(tick, command) for tick, command in steps if tick > first_tick]
+        for start, (tick, end) in zip(begun, ends, strict=False):
+            starts[id(end)] = id(start), tick - first_tick
+    queue = [(tick, place, command) for place, (tick, command) in enumerate(written)]
+    executed, result, free_tick = dict[int, int](), list[Timed](), 0
+    while queue:
+        tick, place, command = heappop(queue)
+        start_id, ticks = starts.get(id(command), (0, 0))
+        earliest = executed[start_id] + ticks if start_id in executed else 0
+        if max(tick, free_tick) < earliest:
+            heappush(queue, (earliest, place, command))
+        else:
+            executed[id(command)] = max(tick, free_tick)
+            free_tick = executed[id(command)] + 1
+            result.append((tick, command))
+    return result
