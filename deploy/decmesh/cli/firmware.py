@@ -66,6 +66,7 @@ class Target(NamedTuple):
     """The source folders whose skipped files are reported."""
     joints: Sequence[str] = ()
     """The boards that run it, if it comes from a scenario."""
+    scenario: "Scenario | None" = None
 
 
 def firmware(
@@ -104,6 +105,10 @@ def firmware(
     scenario_options = None if chosen else scenario, settings or []
     try:
         targets = _targets(folder, chosen, scenario_options, options, core)
+        if folder is not None and targets and targets[0].scenario is not None:
+            from decmesh.cli.firmware_dbc import refit_dbc
+
+            refit_dbc(folder, targets[0].scenario, out_folder)
         for target in targets:
             for source_folder in target.folders:
                 _report_skipped(source_folder, [target.build(name) for name in cores])
@@ -182,6 +187,7 @@ def _scenario_targets(scenario: "Scenario", options: dict[str, int]) -> list[Tar
             partial(step_compilation, sources, options=options),
             source_folders(path, sources),
             joints,
+            scenario,
         )
         for path, sources, joints in source_builds(scenario)
     ]

@@ -1,10 +1,23 @@
 """The DBC file of the template `network`. Its signals are those of `SIGNALS` in frames.c."""
 
+import re
 from collections.abc import Iterator
+from pathlib import Path
 
+from decmesh.cli.terminal import log
+from decmesh.failure import writing
 from decmesh.recording.can.dbc import NAME_LENGTH_MAX, NO_NODE, Message, Signal, database_text
+from decmesh.recording.can.identifiers import EXTENDED_BASE
+from plant_server.bus.scheduler import BACKGROUND_BYTES
 from protocol.robot.scenario import Scenario
+from protocol.wire.user_frames import STANDARD_ID_MAX
 
+DBC_FILE = "board.dbc"
+ID_BASE = "id_base"
+"""The parameter that frames.c adds to each identifier."""
+ID_BITS = 12
+"""The bits of kind, origin and sender."""
+BACKGROUND = Message(0, "background", BACKGROUND_BYTES)
 VOTE, POSTURE, ROLL = 1, 2, 3
 NAMES = {VOTE: "vote", POSTURE: "posture", ROLL: "roll"}
 SIGNALS = {
@@ -36,7 +49,64 @@ def template_dbc(scenario: Scenario) -> str:
         for key in _frames(list(chain), has_roll=scenario.has_two_legs)
     ]
     nodes = [scenario.joints[board] for chain in chains for board in chain]
-    return database_text(nodes, messages, COMMENT, "StandardCAN")
+    bus = scenario.bus
+    if bus is None or not bus.is_can:
+        return database_text(nodes, messages, COMMENT, extended=False, fd=False)
+    if bus.background_load:
+        messages.insert(0, BACKGROUND)
+    fd = bus.kind == "can-fd"
+    return database_text(nodes, messages, COMMENT, extended=bus.extended_ids, fd=fd)
+
+
+def refit_dbc(folder: Path, scenario: Scenario, out_folder: Path) -> None:
+    """Write another DBC file if the template's no longer matches the bus. Raises `FailedError`.
+
+    The file in `folder` is never replaced, because the user may have edited its signals.
+    """
+    path, new_path, bus = folder / DBC_FILE, out_folder / DBC_FILE, scenario.bus
+    try:
+        text = path.read_text(encoding="latin-1")
+    except OSError:
+        return
+    if COMMENT not in text or bus is None or not bus.is_can or not scenario.has_step_boards:
+        return
+    base = _id_base(scenario, 0)
+    if base > STANDARD_ID_MAX and not bus.extended_ids:
+        log(f"{ID_BASE} = {base:#x} exceeds the bus's 11 bits; remove it from [board.params]")
+        return
+    fitted = template_dbc(scenario)
+    if _described_bus(fitted) == _described_bus(text):
+        return
+    if new_path.resolve() == path.resolve():
+        log(f"{path} describes another bus; choose another --out to get a file for this one")
+        return
+    with writing(out_folder, "--out"):
+        out_folder.mkdir(parents=True, exist_ok=True)
+        new_path.write_bytes(fitted.encode())
+    log(f"{path} describes another bus; wrote {new_path} with the template's signals for this one")
+    if bus.extended_ids and base <= STANDARD_ID_MAX:
+        log(
+            "cantools decode needs 29-bit identifiers above 0x7FF;"
+            f" set {ID_BASE} = {EXTENDED_BASE:#x} in each [board.params]"
+        )
+
+
+def _described_bus(text: str) -> tuple[bool, bool, set[int]]:
+    """Return what the bus determines in a DBC file, whatever its signals are.
+
+    That is CAN-FD, background traffic, and the identifiers' upper bits with the flag for 29 bits.
+    """
+    messages = re.findall(r"^BO_ (\d{1,10}) (\w+)", text, re.MULTILINE)
+    return (
+        re.search(r'^BA_ +"BusType" +"CAN FD"', text, re.MULTILINE) is not None,
+        any(name == BACKGROUND.name for _, name in messages),
+        {int(number) >> ID_BITS for number, name in messages if name != BACKGROUND.name},
+    )
+
+
+def _id_base(scenario: Scenario, board: int) -> int:
+    value = dict(scenario.boards[board].params).get(ID_BASE, 0)
+    return int(value) if isinstance(value, int | float) else 0
 
 
 def _frames(chain: list[int], *, has_roll: bool) -> Iterator[tuple[int, int, int]]:
@@ -48,7 +118,8 @@ def _frames(chain: list[int], *, has_roll: bool) -> Iterator[tuple[int, int, int
 
 
 def _message(scenario: Scenario, kind: int, origin: int, sender: int) -> Message:
-    joints, identifier = scenario.joints, kind << 8 | origin << 4 | sender
+    joints = scenario.joints
+    identifier = _id_base(scenario, sender) + (kind << 8 | origin << 4 | sender)
     name = f"{joints[origin]}_{NAMES[kind]}" + f"_via_{joints[sender]}" * (sender != origin)
     if len(name) > NAME_LENGTH_MAX:
         name = f"Board{origin}_{NAMES[kind]}_via_{sender}"

@@ -21,7 +21,7 @@ BUS = {"kind": "can-fd", "ready_ms": 0.2}
 NETWORK_SOURCE = [SOURCE, "frames.c"]
 NETWORK_BOARDS_MAX = 16
 """An identifier of the template `network` has four bits for a board."""
-DBC_FILE, RING_FILE = "board.dbc", "ring.toml"
+RING_FILE = "ring.toml"
 
 
 class Template(NamedTuple):
@@ -43,16 +43,36 @@ class Template(NamedTuple):
 
 
 def _fit_network(scenario_file: Path) -> None:
-    """Write the DBC file for a robot of the template `network`, and name the ends of its ring."""
-    from decmesh.cli.firmware_dbc import template_dbc
+    """Write the DBC file for a robot of the template `network`, and adapt its ring."""
+    from decmesh.cli.firmware_dbc import DBC_FILE, template_dbc
     from decmesh.scenario.prepare import prepare
 
     scenario = prepare(str(scenario_file), (), INSPECT).scenario
     scenario_file.with_name(DBC_FILE).write_bytes(template_dbc(scenario).encode())
+    ring = scenario_file.with_name(RING_FILE)
+    text = ring.read_text(encoding="utf-8")
     if not scenario.has_two_legs:
-        ring, top = scenario_file.with_name(RING_FILE), scenario.joints[len(scenario.built_in) - 1]
-        text = ring.read_text(encoding="utf-8").replace("ankle-hip", f"{scenario.joints[0]}-{top}")
-        ring.write_text(text, encoding="utf-8")
+        top = scenario.joints[len(scenario.built_in) - 1]
+        text = text.replace("ankle-hip", f"{scenario.joints[0]}-{top}")
+    ring.write_text(_without_can_settings(text, scenario_file), encoding="utf-8")
+
+
+def _without_can_settings(ring_text: str, scenario_file: Path) -> str:
+    """Override the settings that the ring inherits from its robot, and that a UART rejects."""
+    from decmesh.cli.firmware_dbc import ID_BASE
+    from decmesh.scenario.reading import read_scenario
+    from decmesh.scenario.writing import toml
+    from protocol.robot.bus import bus_settings
+
+    bus = read_scenario(str(scenario_file)).tree["bus"]
+    bit_rate = bus.get("bit_rate", bus_settings("uart").bit_rate)
+    for_uart = {"data_bit_rate": bit_rate, "extended_ids": False, "broadcast": False}
+    changed = {key: value for key, value in for_uart.items() if bus.get(key, value) != value}
+    if changed:
+        ring_text = ring_text.replace("\n\n[network]", f"\n{toml(changed)}\n[network]")
+    if "extended_ids" in changed:
+        ring_text += "\n" + toml({"board": {"*": {"params": {ID_BASE: 0}}}})
+    return ring_text
 
 
 def choose_template(
@@ -154,7 +174,20 @@ def _firmware_for_robot(name: str, robot: str, legs: int | None, folder: Path) -
     _resolved(written, _with_keys(tree, {"source": str(SUPPORT / TEMPLATES[name][0])}))
     source = NETWORK_SOURCE if is_network else SOURCE
     keys = INTERRUPTS_KEYS if name == "interrupts" else {"source": source}
-    return Template(name, scenario_text(_with_keys(tree, keys), None, folder))
+    tree = _with_keys(tree, keys)
+    if is_network:
+        _set_id_base(tree)
+    return Template(name, scenario_text(tree, None, folder))
+
+
+def _set_id_base(tree: dict[str, Any]) -> None:
+    """Raise the identifiers of the template `network` above 11 bits if its bus has 29."""
+    from decmesh.cli.firmware_dbc import ID_BASE
+    from decmesh.recording.can.identifiers import EXTENDED_BASE
+
+    if tree["bus"].get("extended_ids"):
+        for board in tree["board"]:
+            board["params"] = {ID_BASE: EXTENDED_BASE} | board.get("params", {})
 
 
 def _network_bus(scenario: "Scenario") -> dict[str, Any]:

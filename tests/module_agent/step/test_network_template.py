@@ -1,6 +1,9 @@
 """The template `network`: classical CAN with a DBC file, and forwarding on a ring."""
 
 from collections import Counter
+from contextlib import redirect_stdout
+from importlib.metadata import entry_points
+from io import StringIO
 
 import can
 import cantools
@@ -142,3 +145,77 @@ def test_chips_compute_the_same_motion_as_libraries(folders):
         for core in ([], ["board.*.mcu.core=cortex-m4f"])
     )
     assert np.array_equal(host.angles_rad, chips.angles_rad)
+
+
+def on_bus(folder, bus, base="paper"):
+    (folder / "mine.toml").write_text(f'extends = "{base}"\n{bus}\n')
+    return written(folder / "board", "--scenario", folder / "mine.toml")
+
+
+def assert_decoded(robot, dbc, out, *settings):
+    """Every frame has the format of its message, and `cantools decode` finds the boards' frames."""
+    cli("run", robot, "--twin", "--duration=0.11", *settings, "--out", out / "run")
+    cli("export", out / "run", "--to=candump", "--out", out / "can")
+    database, log = cantools.database.load_file(dbc, strict=True), out / "can" / "bus.log"
+    names = []
+    with can.LogReader(log) as reader:
+        for frame in reader:
+            message = database.get_message_by_frame_id(frame.arbitration_id, frame.is_extended_id)
+            assert (frame.is_fd, frame.is_extended_id) == (message.is_fd, message.is_extended_frame)
+            message.decode(frame.data, allow_excess=False)
+            names.append(message.name)
+    assert {"ankle_vote", "hip_posture"} <= {name.removeprefix("left_") for name in names}
+    with pytest.MonkeyPatch.context() as patch, redirect_stdout(StringIO()) as printed:
+        patch.setattr("sys.argv", ["cantools", "decode", "--single-line", str(dbc)])
+        patch.setattr("sys.stdin", StringIO(log.read_text()))
+        entry_points(group="console_scripts")["cantools"].load()()
+    for line, name in zip(printed.getvalue().splitlines(), names, strict=True):
+        assert f":: {name}(" in line or name == "background"
+    return names
+
+
+@pytest.mark.parametrize("extended", ["false", "true"])
+@pytest.mark.parametrize("kind", ["can", "can-fd"])
+def test_the_dbc_file_matches_the_bus_of_its_robot(kind, extended, tmp_path):
+    bus = f'bus = {{ kind = "{kind}", extended_ids = {extended}, background_load = 0.1 }}'
+    folder = on_bus(tmp_path, bus)
+    assert "background" in assert_decoded(folder / "robot.toml", folder / "board.dbc", tmp_path)
+
+
+@needs_mujoco
+def test_the_dbc_file_matches_29_bits_on_two_legs(folders, tmp_path):
+    bus = 'bus = { kind = "can-fd", extended_ids = true }'
+    folder = on_bus(tmp_path, bus, base=folders[2] / "robot.toml")
+    assert_decoded(folder / "robot.toml", folder / "board.dbc", tmp_path)
+    assert simulated(load(str(folder / "ring.toml"), ["run.duration_s=0.01"])).ticks == 10
+
+
+@pytest.mark.parametrize("keys", ["extended_ids = true", "data_bit_rate = 2e6, broadcast = true"])
+def test_the_settings_of_can_change_neither_the_motion_nor_the_ring(folders, keys, tmp_path):
+    folder = on_bus(tmp_path, f'bus = {{ kind = "can-fd", {keys} }}', folders[1] / "robot.toml")
+    for file in FILES:
+        own, default = (
+            simulated(load(str(path / file), ["run.duration_s=0.3"]))
+            for path in (folder, folders[1])
+        )
+        assert deviation_deg(own, default) == 0.0
+
+
+@needs_emulator
+def test_a_changed_bus_gets_another_dbc_file(tmp_path):
+    folder = written(tmp_path / "board")
+    own, fitted = folder / "board.dbc", folder / "build" / "board.dbc"
+    own.write_bytes(edited := own.read_bytes().replace(b"urgency", b"priority"))
+
+    def build(*settings):
+        return cli("firmware", folder, "--core=cortex-m4f", *settings).output
+
+    assert "dbc" not in build()
+    assert not fitted.exists()
+    extended, base = "--set=bus.extended_ids=true", "--set=board.*.params.id_base=1048576"
+    assert "id_base = 0x100000" in build(extended)
+    assert "11 bits" in build(base)
+    settings = extended, base, "--set=bus.kind=can-fd"
+    assert "id_base" not in build(*settings)
+    assert_decoded(folder / "robot.toml", fitted, tmp_path, *settings)
+    assert own.read_bytes() == edited

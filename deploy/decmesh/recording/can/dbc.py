@@ -98,23 +98,23 @@ def dbc_text(
 
     With `standard`, binary16 values are unsigned integers.
     """
-    extended = are_extended(layout)
     messages = [
-        message._replace(
-            identifier=message.identifier | EXTENDED_FLAG * extended,
-            signals=[*map(_standard, message.signals)] if standard else message.signals,
-        )
+        message._replace(signals=[*map(_standard, message.signals)]) if standard else message
         for message in _messages(layout, joints, identifiers, ankles)
     ]
     comment = COMMENT.format("Signals with a comment" if standard else "Floats of 16 bits")
-    frame_format = "ExtendedCAN_FD" if extended else "StandardCAN_FD"
-    return database_text(joints, messages, comment, frame_format)
+    return database_text(joints, messages, comment, extended=are_extended(layout), fd=True)
 
 
 def database_text(
-    nodes: Sequence[str], messages: Sequence[Message], comment: str, frame_format: str
+    nodes: Sequence[str], messages: Sequence[Message], comment: str, *, extended: bool, fd: bool
 ) -> str:
-    """Return a DBC file whose messages all have one of the `FRAME_FORMATS`."""
+    """Return a DBC file for a bus with 11-bit or `extended` identifiers, and CAN or CAN-FD."""
+    frame_format = ("ExtendedCAN" if extended else "StandardCAN") + "_FD" * fd
+    messages = [
+        message._replace(identifier=message.identifier | EXTENDED_FLAG * extended)
+        for message in messages
+    ]
     lines = ['VERSION ""', "", "NS_ :", *(f"\t{word}" for word in KEYWORDS), "", "BS_:", ""]
     lines += [f"BU_: {' '.join(nodes)}", ""]
     for message in messages:
