@@ -80,7 +80,7 @@ def test_the_guide_opens_with_the_documented_output(tmp_path: Path) -> None:
         pytest.param("agent.js", "--template servo", id="javascript", marks=needs_node),
         pytest.param("--template servo", "deploy.boards.hip_board", id="c", marks=needs_compiler),
         pytest.param("deploy.boards.hip_board", "--template minimal", id="process"),
-        pytest.param("--template minimal", "--template serial", id="chip", marks=needs_emulator),
+        pytest.param("--template minimal", "--gdb knee", id="chip", marks=needs_emulator),
     ],
 )
 def test_the_guide_prints_the_documented_output(start: str, until: str, tmp_path: Path) -> None:
