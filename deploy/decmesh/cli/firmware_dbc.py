@@ -87,7 +87,8 @@ def refit_dbc(folder: Path, scenario: Scenario, out_folder: Path) -> None:
     if bus.extended_ids and base <= STANDARD_ID_MAX:
         log(
             "cantools decode needs 29-bit identifiers above 0x7FF;"
-            f" set {ID_BASE} = {EXTENDED_BASE:#x} in each [board.params]"
+            f" set {ID_BASE} = {EXTENDED_BASE:#x} in each [board.params],"
+            " or write the template anew if your frames.c lacks that parameter"
         )
 
 
