@@ -6,6 +6,7 @@ from decmesh.acceptance.results import Check
 from decmesh.acceptance.runs import FAULTS, OVERRUNS
 from decmesh.acceptance.specification import Specification
 from decmesh.evaluation.judged_run import JudgedRun
+from decmesh.evaluation.repeat_case import difference_of
 from decmesh.metrics.judging.judgement import Status, status_for
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.stability.rounds import election_remedy
@@ -44,6 +45,8 @@ def own_checks(spec: Specification, result: JudgedRun, file: str) -> Iterator[Ch
     general = [reason for reason in objections if reason.subject not in result.requirements]
     lines = [f"{each.message} [{each.kind}]" if each.kind else each.message for each in general]
     message, *further = lines or [_extent(spec, result)]
+    unrepeated = [difference.finding_note] if (difference := difference_of(result)) else []
+    further += unrepeated if general else []
     run = Check(spec.name, "run", "run", status_for(general), message, further)
     yield _with_commands(spec, run, file) if general else run
     for text, (status, message, value, limit) in result.requirements.items():
@@ -51,6 +54,8 @@ def own_checks(spec: Specification, result: JudgedRun, file: str) -> Iterator[Ch
         # The gate has accepted any caveat for which it counts no reason.
         shown = status if reasons or general else Status.PASS
         check = Check(spec.name, "requirement", text, shown, message, value=value, limit=limit)
+        if reasons and unrepeated:
+            check = check._replace(reasons=unrepeated)
         yield _with_commands(spec, check, file) if reasons else check
 
 

@@ -8,6 +8,7 @@ from decmesh.evaluation.cases import RULES
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.judged_run import JudgedRun, Numbers
 from decmesh.evaluation.policy import Policy
+from decmesh.evaluation.repeat_case import DIFFERENCE, needs_repeat, repeat_numbers
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.failsafe import advises_rules
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
@@ -52,12 +53,14 @@ class OwnRun(NamedTuple):
         No journal knows all the files that a JSON program reads.
         """
         has_counts = all(isinstance(stored.numbers.get(key), int) for key in (FAULTS, OVERRUNS))
-        return has_counts and not has_programs(self.scenario)
+        is_compared = DIFFERENCE in stored.numbers or not needs_repeat(self.scenario)
+        return has_counts and is_compared and not has_programs(self.scenario)
 
 
 def own_numbers(analysis: RunAnalysis) -> Numbers:
     """Return the values that a test reports besides the judgement."""
     return {
+        **repeat_numbers(analysis),
         FAULTS: sum(not fault.without_effect for fault in analysis.fault_log.applied),
         ADVISES_RULES: advises_rules(analysis.trajectory),
         OVERRUNS: _listed_overruns(analysis.trajectory),

@@ -15,6 +15,7 @@ from decmesh.acceptance.runs import ADVISES_RULES, OwnRun
 from decmesh.acceptance.specification import Specification
 from decmesh.atomic_file import atomic_text
 from decmesh.evaluation.judged_run import JudgedRun
+from decmesh.evaluation.repeat_case import difference_of
 from decmesh.failure import writing
 from decmesh.metrics.failsafe import RULES_ADVICE
 from decmesh.metrics.judging.durations import longest_test_ticks
@@ -111,6 +112,8 @@ class Suite:
             file = str(self._findings_of(spec).write("run", text))
         if result.numbers.get(ADVISES_RULES):
             self._notes.append(f"{spec.name}: {RULES_ADVICE}")
+        if difference := difference_of(result):
+            self._notes.append(f"{spec.name}: {difference.note}")
         if result.follow_up is not None:
             self._notes += [f"{spec.name}: {note}" for note in result.follow_up.notes or ()]
         for check in own_checks(spec, result, file):

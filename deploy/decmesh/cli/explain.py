@@ -20,6 +20,7 @@ from protocol.process.shell import quote
 from protocol.process.streams import one_line
 
 if TYPE_CHECKING:
+    from decmesh.metrics.judging.repeatability import Difference
     from decmesh.tolerance.explanation.factors import Selection
     from decmesh.tolerance.explanation.failed_run import FailedRun
     from decmesh.tolerance.explanation.outcome import Outcome
@@ -69,15 +70,18 @@ def explain(
     note_missing_results(path)
     is_built_in = not path.exists() and str(path) in available(emulated=True)
     if is_built_in or path.suffix.lower() == ".toml":
-        outcome, failed = _scenario(path)
+        outcome, failed, difference = _scenario(path)
         default = RUNS / f"{path.stem}-{FILE_NAME}"
     else:
-        outcome, failed = _recording(path, controllers)
+        outcome, failed, difference = _recording(path, controllers)
         default = (path if path.is_dir() else path.parent) / FILE_NAME
     verdict: dict[str, object] = {"status": outcome.status, "reason": outcome.message or None}
     verdict["controller_faults"] = outcome.controller_faults
+    verdict["notes"] = notes = [difference.note] if difference else []
+    if difference and outcome.failures:
+        notes.append(difference.finding_note)
     if not as_json:
-        _print_verdict(outcome)
+        _print_verdict(outcome, notes)
     if failed is None or not outcome.failures:
         if as_json:
             print_json(verdict | NO_FAILURE | {"file": None})
@@ -101,7 +105,7 @@ def explain(
     _log_usage(failed, target.parent)
 
 
-def _print_verdict(outcome: "Outcome") -> None:
+def _print_verdict(outcome: "Outcome", notes: list[str]) -> None:
     stood = "the robot stood"
     if (follow_up := outcome.follow_up) is not None:
         stood += f"; followed up for {follow_up.simulated_s:g} s" if follow_up.simulated_s else ""
@@ -111,6 +115,8 @@ def _print_verdict(outcome: "Outcome") -> None:
     for fault in outcome.controller_faults:
         if fault not in outcome.message:
             out.print_line(one_line(f"Fix this crash of custom code first: {fault}"))
+    for note in notes:
+        out.print_line(one_line(f"Note: {note}."))
 
 
 def _save(failed: "FailedRun", smallest: "Selection", file: Path, *, replace: bool) -> None:
@@ -131,17 +137,30 @@ def _log_usage(failed: "FailedRun", folder: Path) -> None:
         log(f"to run this scenario, set PYTHONPATH={quote(folders)}")
 
 
-def _scenario(path: Path) -> "tuple[Outcome, FailedRun | None]":
+def _scenario(path: Path) -> "tuple[Outcome, FailedRun | None, Difference | None]":
     from decmesh.scenario.prepare import prepare
     from decmesh.tolerance.explanation.failed_run import from_file
 
     prepared = prepare(str(path), (), EXPLAIN)
     failed = from_file(prepared.written)
     log_notes(prepared.notes)
-    return _repeated(failed), failed
+    outcome = _repeated(failed)
+    has_repeated = outcome.follow_up is not None and not outcome.follow_up.differs
+    has_hung = not outcome.state_sha256
+    return outcome, failed, None if has_repeated or has_hung else _difference(failed)
 
 
-def _recording(path: Path, controllers: Path | None) -> "tuple[Outcome, FailedRun | None]":
+def _difference(failed: "FailedRun") -> "Difference | None":
+    from decmesh.evaluation.repeat_case import RepeatCase, needs_repeat
+
+    if not needs_repeat(failed.scenario):
+        return None
+    return RepeatCase(failed.resolve(failed.tree), failed.custom).isolated_difference()
+
+
+def _recording(
+    path: Path, controllers: Path | None
+) -> "tuple[Outcome, FailedRun | None, Difference | None]":
     """Judge a recording and, if it has a failure, verify that a repeat has it too."""
     from decmesh.evaluation.judged_run import JudgedRun
     from decmesh.metrics.analysis import RunAnalysis
@@ -157,18 +176,22 @@ def _recording(path: Path, controllers: Path | None) -> "tuple[Outcome, FailedRu
         raise FailedError(ExitCode.BAD_INPUT, f"{path} ended during warm-up; record a longer run")
     judged = JudgedRun.of(analysis, state_hash(analysis))
     if not (recorded := Outcome.of(judged, analysis.allow, strict=analysis.strict)).failures:
-        return recorded, None
+        return recorded, None, None
     custom = failed_run.permitted_parts(source.head, controllers)
     failed = failed_run.from_recording(analysis, custom)
     repeat = _repeated(failed)
+    is_identical = repeat.state_sha256 == recorded.state_sha256
+    difference = _difference(failed) if repeat.state_sha256 and not is_identical else None
     if recorded.failures[0] not in repeat.failures:
+        if difference:
+            log(difference.note)
         line = f"an in-process run does not repeat the failure ({recorded.message})"
         raise FailedError(ExitCode.FAILED, one_line(f"{line}; inspect it with decmesh report"))
-    if repeat.state_sha256 != recorded.state_sha256:
+    if not is_identical:
         log("the repeat has the same failure, but its motion is not bit-identical to the recording")
     if (run := failed.scenario.run).ticks < source.scenario.run.ticks:
         log(f"each repeat ends at {run.ticks * run.tick_s:.9g} s")
-    return recorded, failed
+    return recorded, failed, difference
 
 
 def _repeat_all(failed: "FailedRun") -> "Outcome | None":

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 
 from decmesh.evaluation.judged_run import JudgedRun
+from decmesh.metrics.judging.repeatability import Difference
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.finding_files import Findings
 from decmesh.tolerance.finding_folder import FindingFolder
@@ -37,7 +38,7 @@ class Execution:
         self._on_run, self._on_failure = on_run, on_failure
         self.runner = PlanRunner(subject, sweep, allowed, self._count_run, work)
         self.folder = folder
-        self.findings = Findings(subject, self.folder, self._with_late_effects)
+        self.findings = Findings(subject, self.folder, self._with_late_effects, self.difference)
         self.runs = 0
         self.is_stopped = False
         self.interruption: BaseException | None = None
@@ -84,6 +85,12 @@ class Execution:
         extended = self.runner.extend(plan)
         self._report(plan, extended.outcome)
         return extended
+
+    def difference(self, plan: Plan) -> Difference | None:
+        """Return the difference between two runs of a plan; None if the test is stopped first."""
+        with self.until_stopped():
+            return self.runner.difference(plan)
+        return None
 
     def _count_run(self) -> None:
         if not self.is_stopped:

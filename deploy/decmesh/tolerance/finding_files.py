@@ -2,7 +2,9 @@
 
 import re
 from collections.abc import Callable
+from pathlib import Path
 
+from decmesh.metrics.judging.repeatability import Difference
 from decmesh.tabular.confidence import clopper_pearson
 from decmesh.tolerance.finding_folder import FindingFolder
 from decmesh.tolerance.plans.claims import Claim
@@ -26,7 +28,7 @@ from decmesh.tolerance.searches.results import (
 )
 from decmesh.tolerance.trials.budget import Budget
 from decmesh.tolerance.trials.extended_trial import ExtendedResult
-from decmesh.tolerance.trials.trial import TrialResult
+from decmesh.tolerance.trials.trial import ERROR, TrialResult
 
 PATTERN_LENGTH_MAX = 80
 """The characters of a claim's pattern that the name of its finding can contain."""
@@ -40,8 +42,15 @@ class Findings:
         subject: Subject,
         folder: FindingFolder,
         shown: Callable[[Plan, TrialResult], TrialResult],
+        difference: Callable[[Plan], Difference | None],
     ) -> None:
-        """`shown` selects the run of a failing plan that its file is to reproduce."""
+        """`shown` selects the run of a failing plan that its file is to reproduce.
+
+        `difference` compares two runs of a plan.
+        """
+        self._difference = difference
+        self.unrepeated: dict[Path, Difference] = {}
+        """The findings that did not repeat, by their files."""
         self._subject, self._folder, self._shown = subject, folder, shown
 
     def save(self, name: str, plan: Plan, outcome: TrialResult) -> Finding:
@@ -60,8 +69,15 @@ class Findings:
         faults = describe_plan(plan, self._subject.tick_s)
         added = "; ".join(faults) or "nothing"
         comment = f"# Added: {added}\n# Fails with: {', '.join(outcome.kinds)}\n"
+        messages, difference = [problem.message for problem in outcome.problems], None
+        if ERROR not in outcome.kinds:  # Code that hung or ended its worker gets no second run.
+            difference = self._difference(plan._replace(length=outcome.length))
+        if difference:
+            messages.append(difference.finding_note)
+            comment += f"# Note: {difference.finding_note}\n"
         file = self._folder.write(name, comment + text)
-        messages = [problem.message for problem in outcome.problems]
+        if difference:
+            self.unrepeated[file] = difference
         return Finding(file, faults, outcome.kinds, messages, requirements=outcome.violated)
 
     def table(self, searches: list[OutageSearch]) -> list[ToleranceRow]:

@@ -7,6 +7,7 @@ from pathlib import Path
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.launch.emulation import check_emulation, reject_serial_chips
 from decmesh.metrics.failsafe import RULES_ADVICE
+from decmesh.metrics.judging.repeatability import Difference
 from decmesh.metrics.judging.requirements import check_in_process, check_requirements, is_recovery
 from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.messages.link_notes import SHORTER_BURSTS
@@ -189,6 +190,7 @@ class StressTest:
                 on_claim(claim)
             result = self._concluded(result, execution)
             return lambda: result
+        difference = None if self._is_test else execution.difference(Plan())  # A test has done it.
         times = self.subject.start_times(baseline.motion)
         finish_claims = self._start_claims(times, execution, on_claim) if self._claims else None
         self.interruption = execution.interruption
@@ -200,13 +202,17 @@ class StressTest:
                 searched = result._replace(search=self._search_combinations(times, execution))
             else:
                 searched = self._with_limits(result, times, execution)
-            return self._concluded(self._with_limitations(searched, execution), execution)
+            searched = self._with_limitations(searched, execution)
+            return self._concluded(searched, execution, difference)
 
         return finish
 
-    def _concluded(self, result: StressResult, execution: Execution) -> StressResult:
+    def _concluded(
+        self, result: StressResult, execution: Execution, difference: Difference | None = None
+    ) -> StressResult:
         self.interruption = execution.interruption
-        return result._replace(runs=execution.runs, complete=not execution.is_stopped)
+        notes = [*_repeat_notes(difference, execution.findings.unrepeated), *result.notes]
+        return result._replace(runs=execution.runs, complete=not execution.is_stopped, notes=notes)
 
     def _empty_result(self, folder: Path) -> StressResult:
         subject = self.subject
@@ -379,6 +385,15 @@ class StressTest:
                 "The budget is too small to confirm every claim. Omit --runs, or use at least"
                 f" --runs {BASELINE_RUNS + runs_to_confirm(tests)}."
             )
+
+
+def _repeat_notes(fault_free: Difference | None, findings: dict[Path, Difference]) -> Iterator[str]:
+    """Report code that is not repeatable, which it may become only after a fault."""
+    if first := fault_free or next(iter(findings.values()), None):
+        yield f"{first.note}."
+    if findings:
+        names = ", ".join(file.name for file in findings)
+        yield f"These findings did not repeat, so their results may change: {names}."
 
 
 def _rules_notes(scenario: Scenario, execution: Execution) -> Iterator[str]:

@@ -90,6 +90,8 @@ class FollowUp(Struct, frozen=True):
     """Only if its longest extension gave no evidence that the motion settles: the reason."""
     notes: tuple[str, ...] | UnsetType = UNSET
     """Its link conditions, and the limits of its evidence. They do not affect the verdict."""
+    differs: bool | UnsetType = UNSET
+    """Only in a test, if the outputs of custom code were not those of the run: true."""
 
     def noting(self, note: str) -> Self:
         """Return this result with a further note."""

@@ -16,11 +16,18 @@ from decmesh.metrics.injected.lost_events import FaultId
 from decmesh.metrics.judging.durations import settling_ends
 from decmesh.metrics.judging.extension import extended
 from decmesh.metrics.judging.faded_chatter import decide_chatter
-from decmesh.metrics.judging.follow_up import FollowUp, followed_s, is_built_in, last_open_epoch
+from decmesh.metrics.judging.follow_up import (
+    FollowUp,
+    can_follow,
+    followed_s,
+    is_built_in,
+    last_open_epoch,
+)
 from decmesh.metrics.judging.gates import FAILURES
 from decmesh.metrics.judging.judgement import beyond
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.late_elections import election_values
+from decmesh.metrics.judging.repeatability import first_difference
 from decmesh.metrics.judging.verdicts import verdicts
 from decmesh.metrics.network.failover import first_open_loss
 from decmesh.metrics.network.time_to_leader import correct_decisions
@@ -128,8 +135,11 @@ def _judged(
 ) -> FollowUp:
     """Judge the first stage of a follow-up, in which every kind of failure counts."""
     run, scenario = metrics.trajectory, longer.trajectory.scenario
+    is_compared = is_test and can_follow(scenario) and not is_built_in(scenario)
+    differs = bool(is_compared and first_difference(run, longer.trajectory)) or UNSET
     if not _repeats(longer.trajectory, run):
-        return FollowUp(0.0, obstacle="an in-process run did not repeat the motion")
+        obstacle = "an in-process run did not repeat the motion"
+        return FollowUp(0.0, obstacle=obstacle, differs=differs)
     problems = () if known is None else beyond(_failures(longer), known)
     if fatal := [each for each in problems if CATEGORIES[each.kind] is Category.FATAL]:
         problems = tuple(fatal)
@@ -146,6 +156,7 @@ def _judged(
         election_values=(is_test and election_values(metrics, longer)) or UNSET,
         ignored_faults=_ignored_later(run, longer.trajectory) or UNSET,
         notes=tuple(_trace_notes(run.scenario)) or UNSET,
+        differs=differs,
     )
 
 

@@ -10,10 +10,12 @@ from typing import Any
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.evaluation.policy import LongerRun, Policy, Reference
 from decmesh.evaluation.recovery import can_end_early, can_hide_state
+from decmesh.evaluation.repeat_case import RepeatCase, difference_of, needs_repeat
 from decmesh.metrics.injected.rest import moves_at_once
 from decmesh.metrics.judging.durations import Length, settling_ends
 from decmesh.metrics.judging.gates import SETTLING_FAILURES, later_failures
 from decmesh.metrics.judging.judgement import beyond
+from decmesh.metrics.judging.repeatability import Difference
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.plans.fault_tables import describe_plan
 from decmesh.tolerance.plans.faults import Plan, seconds
@@ -171,6 +173,15 @@ class PlanRunner:
         is_repeated = not beyond(outcome.problems, longer.problems)
         undiluted = is_repeated and not self._fault_free["extended"].failed
         return longer if undiluted or not longer.complete else outcome
+
+    def difference(self, plan: Plan) -> Difference | None:
+        """Compare two runs of a plan with custom code. They are no runs of the budget."""
+        if not needs_repeat(self._subject.scenario):
+            return None
+        runs = self._sweep.run([RepeatCase(self._subject.scenario_of(plan))], lambda *_: None)
+        if not self._sweep.complete:
+            raise StoppedError
+        return difference_of(runs[0])
 
     def expect_extensions(self, count: int) -> None:
         """Add the work of `extend` in advance, so that a bar does not fall back near its end."""
