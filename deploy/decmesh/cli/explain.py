@@ -155,7 +155,8 @@ def _difference(failed: "FailedRun") -> "Difference | None":
 
     if not needs_repeat(failed.scenario):
         return None
-    return RepeatCase(failed.resolve(failed.tree), failed.custom).isolated_difference()
+    scenario = failed.resolve(failed.tree | failed.factors.tables(failed.factors.all))
+    return RepeatCase(scenario, failed.custom).isolated_difference()
 
 
 def _recording(

@@ -106,3 +106,10 @@ def test_a_fall_that_did_not_repeat_says_so(tmp_path):
     assert "did not repeat" in stress.baseline.scenario.read_text()
     done = command("explain", "robot.toml", "--runs", "2", "--json", cwd=tmp_path)
     assert json.loads(done.stdout)["notes"][0].startswith(NOT_REPEATABLE)
+
+
+def test_explain_compares_the_repeat_of_a_recording(tmp_path):
+    robot(tmp_path, "random.random()", FALL)
+    command("run", "robot.toml", "--twin", "--out", "run", cwd=tmp_path)
+    done = command("explain", "run", "--controllers", ".", "--runs", "2", cwd=tmp_path)
+    assert (done.returncode, f"Note: {NOT_REPEATABLE}" in done.stdout) == (0, True)
