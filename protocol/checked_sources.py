@@ -27,6 +27,9 @@ BOARD = (
     "module_agent/process/lockstep.py",
     "module_agent/process/membership.py",
     "module_agent/process/network.py",
+    "module_agent/step/host_library.py",
+    "module_agent/step/layout.py",
+    "module_agent/step/servo.py",
     *SHARED,
 )
 """The sources of the C board. Each path starts at its package, and a folder ends with a slash."""

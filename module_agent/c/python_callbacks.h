@@ -7,6 +7,7 @@
 
 #include <Python.h>
 
+#include "python_servo_pipes.h"
 #include "relay.h"
 
 typedef enum { /* the items of `InputTypes` */
@@ -26,7 +27,8 @@ typedef struct {
   custom_t custom; /* First, so that a callback can cast its argument. */
   board_t *board;
   PyObject *owner; /* borrowed: the object that contains this struct */
-  PyObject *types, *servo_method, *interruption;
+  PyObject *types, *servo_method, *pipes_method, *interruption;
+  servo_pipes_t pipes;
 } callbacks_t;
 
 #define INT PyLong_FromLongLong
@@ -117,18 +119,46 @@ static void interrupt(callbacks_t *self) {
   self->custom.failed = self->custom.interrupted = true;
 }
 
-static double call_servo(custom_t *custom, const servo_input_t *input, angle_t controlled) {
-  callbacks_t *self = (callbacks_t *)custom;
+/* Take over the pipes of a control law in C, if Python need not see its next tick. */
+static void request_pipes(callbacks_t *self) {
+  PyObject *values = PyObject_CallMethodNoArgs(self->owner, self->pipes_method);
+  if (values != NULL && values != Py_None)
+    servo_pipes_open(&self->pipes, values);
+  Py_XDECREF(values);
+}
+
+static double call_python_servo(callbacks_t *self, const servo_input_t *input, angle_t controlled) {
+  custom_t *custom = &self->custom;
   PyObject *seen = servo_input_of(self, input, controlled);
   PyObject *result =
       seen == NULL ? NULL : PyObject_CallMethodOneArg(self->owner, self->servo_method, seen);
   custom->failed = result == NULL || result == Py_None;
   double torque_nm = custom->failed ? 0.0 : PyFloat_AsDouble(result);
+  if (self->board->failsafe.custom_gets_gains && !custom->failed && !PyErr_Occurred())
+    request_pipes(self);
   if (PyErr_Occurred())
     interrupt(self);
   Py_XDECREF(seen);
   Py_XDECREF(result);
   return torque_nm;
+}
+
+static double call_servo(custom_t *custom, const servo_input_t *input, angle_t controlled) {
+  callbacks_t *self = (callbacks_t *)custom;
+  servo_pipes_t *pipes = &self->pipes;
+  if (!servo_pipes_are_open(pipes))
+    return call_python_servo(self, input, controlled);
+  servo_progress_t progress = servo_pipes_exchange(pipes, self->board, input, controlled);
+  if (progress == SERVO_ANSWERED)
+    return pipes->reply.torque_nm;
+  servo_pipes_close(pipes);
+  if (progress == SERVO_SENT)
+    Py_XDECREF(PyObject_CallMethod(self->owner, "_resume_servo", "y#", (const char *)&pipes->reply,
+                                   pipes->reply_size));
+  if (!PyErr_Occurred())
+    return call_python_servo(self, input, controlled);
+  interrupt(self);
+  return 0.0;
 }
 
 /* The votes that have arrived, each as an `Arrival`. */
@@ -197,6 +227,7 @@ static bool callbacks_begin(callbacks_t *self, board_t *board, PyObject *owner, 
   if (!PyTuple_Check(types) || PyTuple_GET_SIZE(types) != INPUT_TYPES)
     return PyErr_BadArgument();
   Py_XSETREF(self->servo_method, PyUnicode_InternFromString("_torque_nm"));
+  Py_XSETREF(self->pipes_method, PyUnicode_InternFromString("_servo_pipes"));
   Py_XSETREF(self->types, Py_NewRef(types));
   self->board = board;
   self->owner = owner;
@@ -211,11 +242,13 @@ static bool callbacks_begin(callbacks_t *self, board_t *board, PyObject *owner, 
     return false;
   board->failsafe.custom_gets_gains = gets_gains == Py_True;
   Py_DECREF(gets_gains);
-  return self->servo_method != NULL;
+  return self->servo_method != NULL && self->pipes_method != NULL;
 }
 
 static void callbacks_free(callbacks_t *self) {
   Py_XDECREF(self->types);
   Py_XDECREF(self->servo_method);
+  Py_XDECREF(self->pipes_method);
   Py_XDECREF(self->interruption);
+  servo_pipes_close(&self->pipes);
 }

@@ -5,8 +5,11 @@
    rounds of an epoch, and writes its results into the frames.
 3. A failure of custom code puts the board into the fault state, as on a Python board. Any other
    exception is an interruption, which `run_tick` raises and the native loop collects.
+4. In ordinary ticks, the C code calls a control law in C by itself (`c/python_servo_pipes.h`).
 """
 
+from abc import ABC, abstractmethod
+from array import array
 from collections import deque
 from typing import NamedTuple
 
@@ -44,6 +47,29 @@ class InputTypes(NamedTuple):
     readings: type = Readings
     neighbour: type = Neighbour
     states: tuple[State | None, ...] = STATES_BY_VALUE
+
+
+class ServoPipes(NamedTuple):
+    """The values with which the C code calls a control law in a host library."""
+
+    requests: int
+    replies: int
+    config: bytes
+    """The `decmesh_config` with which each request starts."""
+    quiet_ticks: "array[int]"
+    """The C code adds to the number of ticks that it has run, and writes the last of them."""
+
+
+class PipedServo(ABC):
+    """A controller that can leave its ordinary ticks to the C code."""
+
+    @abstractmethod
+    def pipes(self) -> ServoPipes | None:
+        """Lend the pipes until the next `torque_nm`, or return None if Python must run the tick."""
+
+    @abstractmethod
+    def resume(self, reply: bytes) -> None:
+        """Note that the next request is sent, and this part of its reply is read."""
 
 
 class CallingBoard(BoardInC):
@@ -89,6 +115,15 @@ class CallingBoard(BoardInC):
         except FaultError as fault:
             self._fail(seen.tick, fault)
             return None
+
+    def _servo_pipes(self) -> ServoPipes | None:
+        """Return the pipes of the servo, if it offers them. Called from C after `_torque_nm`."""
+        return self.servo.pipes() if isinstance(self.servo, PipedServo) else None
+
+    def _resume_servo(self, reply: bytes) -> None:
+        """Pass on the start of a reply that is not ordinary. Called from C before `_torque_nm`."""
+        assert isinstance(self.servo, PipedServo)
+        self.servo.resume(reply)
 
     def _run_round(
         self,

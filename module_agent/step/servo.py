@@ -2,19 +2,23 @@
 
 The rest of the board is built-in. `c/step/port/servo_adapter.c` makes it a step function, so the
 engines of step boards run it: a host library in its own process, or an emulated chip.
+`c/python_servo_pipes.h` has a copy of the ordinary tick of a host library.
 """
 
+from array import array
 from collections import deque
 from dataclasses import replace
 from math import isfinite
 from struct import Struct
 
 from module_agent.firmware.board_log import BoardLog
+from module_agent.firmware.calling_board import PipedServo, ServoPipes
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.control.servo import effective_gains, load_stiffness_nm_rad
 from module_agent.firmware.controller import FaultError, ServoInput
 from module_agent.step.engine import StepInputs
 from module_agent.step.engines import build_engine
+from module_agent.step.host_library import HostLibrary
 from module_agent.step.layout import to_float32
 from protocol.robot.states import FaultCode
 from protocol.wire.user_frames import USER_DATA_BYTES_MAX, UserFrame
@@ -36,6 +40,16 @@ class ServoLog(BoardLog):
         self._printed = printed
         self._ticks_per_period = _ticks_per_period(config)
         self._waiting: deque[tuple[int, int, int, str]] = deque(maxlen=WAITING_LINES_MAX)
+        self.quiet_ticks = array("q", (0, 0))
+        """See `ServoPipes`."""
+
+    def end_quiet_ticks(self) -> None:
+        """End the ticks that the C code has run. Call it before the engine can print again."""
+        count, last = self.quiet_ticks
+        if count:
+            self.quiet_ticks[0] = 0
+            self._printed.skip(count - 1)
+            self.end_tick(last, final=False)  # The ticks of a law need not be consecutive.
 
     def end_tick(self, tick: int, *, final: bool) -> None:
         """Keep the lines of a tick, under the plant's number of that tick."""
@@ -45,13 +59,14 @@ class ServoLog(BoardLog):
     def take(self, tick: int, *, final: bool) -> list[tuple[int, int, int, str]]:
         """Return the lines of all ticks since the last call."""
         if final:
+            self.end_quiet_ticks()
             self.end_tick(tick, final=True)
         lines = list(self._waiting)
         self._waiting.clear()
         return lines
 
 
-class CompiledServo:
+class CompiledServo(PipedServo):
     """The controller of one incarnation of a board with a control law in C."""
 
     def __init__(self, config: BoardConfig, run_id: int, incarnation: int) -> None:
@@ -73,6 +88,7 @@ class CompiledServo:
             UserFrame(0, data[USER_DATA_BYTES_MAX:], 0),
         )
         inputs = StepInputs(self._config, seen.tick, observation.readings, present, frames)
+        self.log.end_quiet_ticks()
         try:
             torque_nm = self._engine.step(inputs).torque_nm
         finally:
@@ -81,6 +97,18 @@ class CompiledServo:
             line = f"invalid torque: the function must return a finite number (got {torque_nm})"
             raise FaultError(FaultCode.CONTROLLER_NO_TORQUE, summary=line, trace=line)
         return torque_nm
+
+    def pipes(self) -> ServoPipes | None:
+        """Return the pipes of a host library, unless its log must count dropped output."""
+        engine = self._engine
+        if not isinstance(engine, HostLibrary) or not engine.log.can_skip:
+            return None
+        return ServoPipes(*engine.pipes, engine.packed(self._config), self.log.quiet_ticks)
+
+    def resume(self, reply: bytes) -> None:
+        """Continue the tick that the C code has started."""
+        assert isinstance(self._engine, HostLibrary)
+        self._engine.resume(reply)
 
     def _packed(self, seen: ServoInput) -> bytes:
         """Return the input with the gains that the built-in servo would use in this tick."""

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from typing import Any, NamedTuple, TypeVar
 
 from module_agent.assembly import LoadedServo, SandboxedParts
+from module_agent.firmware.calling_board import PipedServo, ServoPipes
 from module_agent.firmware.config import BoardConfig, Source
 from module_agent.firmware.controller import Controller, ElectionRule, Round, ServoInput, Vote
 from protocol.process.stop_signals import signals_deferred
@@ -32,7 +33,7 @@ class WatchedParts(SandboxedParts):
     def compiled_servo(self, config: BoardConfig, run_id: int, incarnation: int) -> LoadedServo:
         """Start the control law in C."""
         servo = super().compiled_servo(config, run_id, incarnation)
-        return servo._replace(controller=_Watched(self, config.index, servo.controller))
+        return servo._replace(controller=_WatchedLaw(self, config.index, servo.controller))
 
     def rule(self, source: Source, config: BoardConfig, incarnation: int) -> ElectionRule:
         """Load the custom election rule."""
@@ -72,3 +73,14 @@ class _Watched(NamedTuple):
     def vote(self, now: Round) -> Vote:
         vote: Vote = self.parts.call(self.board, self.sandboxed.vote, now)
         return vote
+
+
+class _WatchedLaw(_Watched, PipedServo):
+    """Ticks that the C code runs by itself are not followed. It leaves a slow one to Python."""
+
+    def pipes(self) -> ServoPipes | None:
+        pipes: ServoPipes | None = self.sandboxed.pipes()
+        return pipes
+
+    def resume(self, reply: bytes) -> None:
+        self.sandboxed.resume(reply)
