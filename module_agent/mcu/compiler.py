@@ -19,7 +19,8 @@ INSTALL_CXX = "on Debian: apt install g++ libstdc++-arm-none-eabi-newlib"
 HOST = "the host"
 CXX_SUFFIXES = (".cpp", ".cc", ".cxx")
 CXX_STANDARD = "-std=gnu++17"
-C_ONLY_FLAGS = ("-std=", "-Werror=implicit-function-declaration", "-Wl,", "-shared")
+LINK_FLAGS = ("-Wl,", "-shared")
+C_ONLY_FLAGS = ("-std=", "-Werror=implicit-function-declaration", *LINK_FLAGS)
 """Flags that do not apply to a C++ unit, which is compiled without linking."""
 VARIABLES = (
     "CCC_OVERRIDE_OPTIONS",
@@ -85,6 +86,8 @@ class Compilation(NamedTuple):
     """`HOST`, or the name of a core."""
     cxx_flags: tuple[str, ...] = ()
     """Additional flags for C++ units."""
+    unit_flags: tuple[tuple[str, str], ...] = ()
+    """Pairs of a unit and an additional flag, with which that unit is compiled separately."""
 
     def identity(self) -> list[object]:
         """Return everything that determines the output, except the content of files."""
@@ -117,10 +120,13 @@ class Compilation(NamedTuple):
         """Compile and link into a scratch folder, up to the first error. Raises `McuError`."""
         inputs, stdout, stderr = list(self.units), b"", b""
         for index, unit in enumerate(self.units):
-            if unit.endswith(CXX_SUFFIXES):
+            added = [flag for name, flag in self.unit_flags if name == unit]
+            if added or unit.endswith(CXX_SUFFIXES):
                 inputs[index] = str(output.with_name(f"{index}.o"))
+                (part,) = self._replace(units=(unit,)).by_language()
+                flags = (flag for flag in part.flags if not flag.startswith(LINK_FLAGS))
                 arguments = ["-c", unit, *assembler, "-o", inputs[index]]
-                result = self.by_language()[-1].run(arguments, output.parent)
+                result = part._replace(flags=(*flags, *added)).run(arguments, output.parent)
                 if result.returncode:
                     return result
                 stdout, stderr = stdout + result.stdout, stderr + result.stderr

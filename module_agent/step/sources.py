@@ -20,6 +20,7 @@ FILES_MAX = 2000
 BYTES_MAX = 64 << 20
 ASSEMBLY_SUFFIXES = (".s", ".S")
 SUFFIXES = (".c", *CXX_SUFFIXES, *ASSEMBLY_SUFFIXES, ".ld")
+STEP = b"decmesh_step"
 _INCLUDE = re.compile(rb'#[ \t]*+include[ \t]*+(?:["<]([^">\r\n\0]{1,1024})[">]|[A-Za-z_])')
 
 
@@ -60,6 +61,15 @@ def read_sources(source: Path, build: StepBuild | None = None) -> Sources:
 def base_folder(source: Path) -> Path:
     """Return the folder at which the paths of a build with this first source start."""
     return source if os.path.isdir(source) else source.parent  # noqa: PTH112 - never raises
+
+
+def whole_firmware_file(sources: Sources) -> str | None:
+    """Return a further source of a control law that belongs to a step board. Raises `McuError`."""
+    try:
+        steps = (unit for unit in sources.units[1:] if _defines(sources.folder / unit, STEP))
+        return sources.linker_script or next(steps, None)
+    except OSError as error:
+        raise McuError(f"cannot read {error.filename}: {error.strerror}") from None
 
 
 def _inputs(source: Path, build: StepBuild | None) -> tuple[tuple[str, ...], str | None]:
@@ -107,11 +117,14 @@ def _needs_cxx(folder: Path, c: Sequence[str], cxx: Sequence[str], *, has_script
     """
 
     def defines(names: Sequence[str], function: bytes) -> bool:
-        definition = re.compile(rb"\b%s\s*\([^;{}]*\)[\s\w]*\{" % function)
-        return any(definition.search((folder / name).read_bytes()) for name in names)
+        return any(_defines(folder / name, function) for name in names)
 
-    functions = (b"decmesh_step", b"main") if has_script else (b"decmesh_step",)
+    functions = (STEP, b"main") if has_script else (STEP,)
     return any(defines(cxx, function) and not defines(c, function) for function in functions)
+
+
+def _defines(file: Path, function: bytes) -> bool:
+    return bool(re.search(rb"\b%s\s*\([^;{}]*\)[\s\w]*\{" % function, file.read_bytes()))
 
 
 def _names(folder: Path, *suffixes: str) -> tuple[str, ...]:

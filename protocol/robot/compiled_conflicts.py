@@ -23,7 +23,7 @@ def compiled_conflicts(board: BoardSettings, rig: RigSettings) -> Iterator[str]:
     elif board.step is not None:
         yield (
             f"{key}.source: a source replaces the whole firmware, so {law} would not run; remove"
-            " one of them (a controller can #include further source files)"
+            " one of them"
         )
     elif board.joint in rig.serial:
         yield (

@@ -62,9 +62,9 @@ def folder_scenario(folder: Path) -> str | None:
     from decmesh.scenario.user_code.controllers import names_compiled_controller
 
     tree = read_scenario(str(file)).tree
-    boards = [board for board in _boards(tree) if "source" in board]
-    if not boards and names_compiled_controller(tree):
+    if names_compiled_controller(tree):
         return str(file)
+    boards = [board for board in _boards(tree) if "source" in board]
     if any(_defines_build(board, folder) for board in boards):
         return str(file)
     with suppress(McuError):  # The build reports it.

@@ -54,6 +54,10 @@ def firmware_notes(scenario: Scenario) -> list[str]:
         return []
     from module_agent.step.notes import source_notes  # noqa: PLC0415 - as above
 
+    for board in scenario.boards:
+        if (law := board.compiled) is not None and law.build is not None and law.build.sources:
+            file = Path(scenario.rig.sources[law.sha256])
+            builds[file, law, board.mcu.core if board.mcu else None] = None
     notes = [note for build in builds for note in source_notes(*build)]
     return list(dict.fromkeys([*notes, *_param_notes(scenario)]))
 

@@ -45,6 +45,7 @@ from decmesh.scenario.schema.tables import (
 from decmesh.scenario.sockets import socket_conflicts, with_sockets
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from decmesh.scenario.traces.replays import trace_conflicts
+from decmesh.scenario.user_code.controllers import has_compiled_controller
 from decmesh.scenario.user_code.step_firmware import source_conflicts
 from protocol.process.certificates import certificate_name_conflicts
 from protocol.robot.biped import ANKLES, CHAIN_JOINTS, LEGS, with_ankle_link
@@ -80,7 +81,13 @@ def find_conflicts(
     valid_boards = [board for board in boards if board is not None]
     socket_errors, with_all_sockets = _sockets(tree, boards)
     yield from socket_errors
-    yield from source_conflicts(valid_boards)
+    yield from source_conflicts(
+        [
+            board
+            for board, entry in zip(boards, entries if _is_list(entries) else (), strict=True)
+            if board is not None and not has_compiled_controller(entry, tree)
+        ]
+    )
     if rig is not None and all(boards):
         yield from _rig_conflicts(rig, with_all_sockets or valid_boards)
         yield from _transport_conflicts(rig, run, valid_boards, tree)

@@ -66,7 +66,7 @@ from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from decmesh.scenario.two_legs.choice import choose_legs, with_joint_names
 from decmesh.scenario.two_legs.earlier_files import with_suitable_rules, without_saved_rules
 from decmesh.scenario.user_code import controllers
-from decmesh.scenario.user_code.compiled import with_compiled_controllers
+from decmesh.scenario.user_code.compiled import split_further_sources, with_compiled_controllers
 from decmesh.scenario.user_code.precedence import overridden_controllers
 from decmesh.scenario.user_code.program_folders import with_programs
 from decmesh.scenario.user_code.step_firmware import firmware_path, serial_ports, step_spec
@@ -301,7 +301,8 @@ def _resolve(
 ) -> Scenario:
     """Build the resolved scenario, in SI units and ticks, from validated tables."""
     built_in = len(table.board)
-    table = table.model_copy(update={"board": with_sockets(table.board, table.socket)})
+    board_tables, further = split_further_sources(table, sources)
+    table = table.model_copy(update={"board": with_sockets(board_tables, table.socket)})
     context = event_context(
         table.run, table.board, folders, reach=table.election.reach, sockets=len(table.socket)
     )
@@ -316,7 +317,7 @@ def _resolve(
     boards[built_in:] = [
         replace(board, socket=True, controller=None, params={}) for board in boards[built_in:]
     ]
-    boards, sources = with_compiled_controllers(boards, table.board, sources)
+    boards, sources = with_compiled_controllers(boards, table.board, sources, further)
     if table.run.engine == "mujoco" and boards[0].foot is None:
         boards[0] = replace(boards[0], foot=plausible_sole(boards[:built_in]))
     bus = resolve_bus(table.bus)

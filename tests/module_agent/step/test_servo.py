@@ -22,6 +22,7 @@ from decmesh.scenario.load import load
 from decmesh.scenario.writing import toml
 from decmesh.sweep.runner import journal_key
 from decmesh.sweep.user_inputs import observed
+from module_agent.step.build import SUPPORT
 from module_agent.step.templates import write_template
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.states import State
@@ -289,7 +290,7 @@ def test_a_build_error_is_one_line(tmp_path, code, expected):
 @pytest.mark.parametrize(
     ("setting", "expected"),
     [
-        ("board.knee.source=servo.c", r"knee\.source: .*would not run"),
+        (f"board.knee.source={SUPPORT / 'minimal'}", r"knee\.source: .*would not run"),
         ('board.knee.command=["true"]', r"knee\.command: .*would not run"),
         ("board.knee.mcu.elf=servo.c", r"knee\.mcu\.elf: .*would not run"),
         ("board.knee.serial.port=unopened", r"knee\.serial: .*knee\.mcu"),

@@ -17,6 +17,7 @@ from pydantic import BaseModel
 
 from decmesh.scenario.reading import merged, tree_of
 from decmesh.scenario.schema.tables import ScenarioTable
+from decmesh.scenario.user_code.controllers import names_compiled_controller
 from protocol.process.scenario_loader import is_resolved
 from protocol.process.streams import one_line
 from protocol.robot.failsafe import FIRST_RULES
@@ -64,7 +65,7 @@ def _has_own_control_law(board: Table) -> bool:
 
 
 def _has_step_boards(tables: Table) -> bool:
-    return any(_stated(tables, "board.*.source"))
+    return any(_stated(tables, "board.*.source")) and not names_compiled_controller(tables)
 
 
 SPRING = Unused(

@@ -303,7 +303,7 @@ class BoardTable(StrictTable, BoardHardware):
     source: SourcePaths | None = None
     """C or C++ file or folder of a [step board](firmware.md#builds), or a list of them,
     relative to this file. It is built as a host library, or as firmware with an `mcu` table without
-    `elf`."""
+    `elf`. With a `controller` in C, these are the controller's further sources."""
     include_dirs: IncludeDirs = []
     """Header folders for `source` or a `controller` in C, in order; relative to this file."""
     defines: Defines = {}

@@ -1,7 +1,8 @@
 """The resolution of controllers in C or C++, such as `servo.c:torque_nm`.
 
-Like the source of a step board, such a controller is identified by the content of its file and
-headers, and by its build keys. The folder in its reference is not part of the digest.
+Like the source of a step board, such a controller is identified by the content of its files and
+headers, and by its build keys. The folder in its reference is not part of the digest. Beside such a
+controller, the key `source` lists further files of its build and makes no step board.
 """
 
 from collections.abc import Mapping, Sequence
@@ -9,18 +10,34 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from decmesh.scenario.schema.tables import BoardTable
-from decmesh.scenario.user_code.controllers import is_compiled
-from decmesh.scenario.user_code.step_firmware import step_build
+from decmesh.scenario.schema.tables import BoardTable, ScenarioTable
+from decmesh.scenario.user_code.controllers import is_compiled, reference_for
+from decmesh.scenario.user_code.step_firmware import source_paths, step_build
 from module_agent.firmware.config import Source
 from module_agent.mcu.cores import McuError
-from module_agent.step.sources import read_sources
+from module_agent.step.sources import read_sources, whole_firmware_file
 from protocol.robot.scenario import BoardSettings, ConflictError, CustomClass
 from protocol.robot.step import rounded_param_problems
 
 
+def split_further_sources(
+    scenario: ScenarioTable, sources: Mapping[str, Source]
+) -> tuple[list[BoardTable], dict[str, list[str]]]:
+    """Take `source` from each board with a controller in C, and return these paths by joint."""
+    boards, further = list(scenario.board), {}
+    for index, board in enumerate(scenario.board):
+        reference = reference_for(board.joint, board.controller, scenario.controller)
+        if board.source is not None and reference and is_compiled(sources[reference]):
+            further[board.joint] = source_paths(board)
+            boards[index] = board.model_copy(update={"source": None})
+    return boards, further
+
+
 def with_compiled_controllers(
-    boards: Sequence[BoardSettings], tables: Sequence[BoardTable], sources: Mapping[str, Source]
+    boards: Sequence[BoardSettings],
+    tables: Sequence[BoardTable],
+    sources: Mapping[str, Source],
+    further: Mapping[str, Sequence[str]],
 ) -> tuple[list[BoardSettings], dict[str, Source]]:
     """Give each controller in C its hash and build, and key its source by `CustomClass.module`.
 
@@ -32,18 +49,26 @@ def with_compiled_controllers(
         if board.controller and is_compiled(source := sources[board.controller.reference]):
             if problem := next(rounded_param_problems(board.params), None):
                 raise ConflictError(f"board.{board.joint}.params: {problem}")
-            controller = _identified(source, table)
+            controller = _identified(source, table, further.get(board.joint, ()))
             resolved[index], used[controller.module] = replace(board, controller=controller), source
     return resolved, used
 
 
-def _identified(source: Source, board: BoardTable) -> CustomClass:
+def _identified(source: Source, board: BoardTable, further: Sequence[str]) -> CustomClass:
     from module_agent.step.build import source_sha256  # noqa: PLC0415 - keeps other robots fast
 
     file, function = Path(source.path), source.reference.partition(":")[2]
-    build = replace(step_build(board, file.parent), servo=function)
+    build = replace(step_build(board, file.parent, further), servo=function)
+    key, reference = f"board.{board.joint}", f"{file.name}:{function}"
     try:
-        sha256 = source_sha256(read_sources(file, build), board.mcu.core if board.mcu else None)
+        sources = read_sources(file, build)
+        if firmware := whole_firmware_file(sources):
+            raise ConflictError(
+                f"{key}.source: {firmware} replaces the whole firmware, so the controller"
+                f" {reference} would not run; list only the controller's further files, or remove"
+                " the controller"
+            )
+        sha256 = source_sha256(sources, board.mcu.core if board.mcu else None)
     except McuError as error:
-        raise ConflictError(f"board.{board.joint}.controller: {error}") from None
-    return CustomClass(reference=f"{file.name}:{function}", sha256=sha256, build=build)
+        raise ConflictError(f"{key}.{'source' if further else 'controller'}: {error}") from None
+    return CustomClass(reference=reference, sha256=sha256, build=build)

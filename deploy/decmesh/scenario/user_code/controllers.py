@@ -204,6 +204,12 @@ def names_compiled_controller(tree: dict[str, Any]) -> bool:
     return any(_FUNCTION.fullmatch(use.reference) for use in _uses(tree))
 
 
+def has_compiled_controller(board: dict[str, Any], tree: dict[str, Any]) -> bool:
+    """Return whether a board's controller is written like a function in C or C++."""
+    named = reference_for(str(board.get("joint")), board.get("controller"), tree.get("controller"))
+    return isinstance(named, str) and bool(_FUNCTION.fullmatch(named))
+
+
 def reference_for(joint: str, board_reference: str | None, common: Any) -> str | None:
     """Return a board's controller: from its own table, or else the scenario's `controller`."""
     reference: str | None = board_reference or (

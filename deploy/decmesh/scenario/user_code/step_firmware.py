@@ -78,14 +78,20 @@ def compiled_keys(controller: CustomClass, path: str) -> dict[str, Any]:
     """Return the keys that resolve to a controller in C, whose file is at `path`."""
     assert controller.build is not None
     keys = source_keys(path, controller.build)
-    del keys["source"]
+    if further := keys.pop("source")[1:]:
+        keys["source"] = further
     return {"controller": f"{path}:{controller.build.servo}"} | keys
+
+
+def source_paths(board: BoardTable) -> list[str]:
+    """Return the entries of `source` of a board that has some."""
+    assert board.source is not None
+    return board.source if isinstance(board.source, list) else [board.source]
 
 
 def _sources(board: BoardTable) -> Sources:
     """Read the sources of a board that has some. Raises `McuError`."""
-    assert board.source is not None
-    first, *others = board.source if isinstance(board.source, list) else [board.source]
+    first, *others = source_paths(board)
     if not (isinstance(board.source, list) or board.include_dirs or board.defines):
         return read_sources(Path(first))
     return read_sources(Path(first), step_build(board, base_folder(Path(first)), others))
