@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -13,6 +14,7 @@ from typing import NamedTuple
 
 from module_agent.mcu.cores import BuildResourceError, McuError
 from module_agent.mcu.initial_values import check_initial_values
+from module_agent.mcu.limits import INCLUDE_CYCLE, MEMORY_BYTES, BuildLimitError, run_limited
 
 INSTALL = "on Debian: apt install gcc-arm-none-eabi libnewlib-arm-none-eabi"
 INSTALL_CXX = "on Debian: apt install g++ libstdc++-arm-none-eabi-newlib"
@@ -58,6 +60,7 @@ _NOT_A_CAUSE = re.compile(
 )
 """Quoted source lines, remarks, and the driver's summary that follows a linker's message."""
 _NEEDS_CXX_LIBRARY = re.compile(r"fatal error: [a-z_]+: No such file|exception handling disabled")
+_LOCATION = re.compile(r"^(?:(?:In file included| +) from )?([^\s|][^|\n]*?):\d+[:,]", re.MULTILINE)
 _USER_TEXT = re.compile(r":\d+: error: ")
 """An error in the code, which may quote any text."""
 
@@ -146,15 +149,11 @@ class Compilation(NamedTuple):
     ) -> "subprocess.CompletedProcess[bytes]":
         """Run the compiler with its flags. Temporary files go to `scratch`. Raises `McuError`."""
         environment = {**os.environ, "LC_ALL": "C", "PWD": str(self.folder.resolve())}
+        environment |= {} if scratch is None else {"TMPDIR": str(scratch)}
         try:
-            return subprocess.run(
-                [*self.compiler, *self.flags, *arguments],
-                cwd=self.folder,
-                env=environment | ({} if scratch is None else {"TMPDIR": str(scratch)}),
-                stdin=subprocess.DEVNULL,
-                capture_output=True,
-                check=False,
-            )
+            return run_limited([*self.compiler, *self.flags, *arguments], self.folder, environment)
+        except BuildLimitError as error:
+            raise BuildLimitError(f"cannot build for {self.target}: {error}") from None
         except OSError as error:
             line = f"cannot run {self.compiler[0]} in {self.folder}: {error.strerror}"
             raise McuError(f"{line}; correct the path or reinstall the compiler") from None
@@ -169,12 +168,17 @@ class Compilation(NamedTuple):
             return output
         lines = [line for line in output.splitlines() if not _NOT_A_CAUSE.search(line)]
         failure = f"cannot build for {self.target}"
+        if cycle := INCLUDE_CYCLE.search(result.stderr):
+            raise CompileError(f"{failure}: {_include_cycle(result.stderr[: cycle.end()])}")
         for line in (line for line in lines if not _USER_TEXT.search(line)):
             for text, number in _WRITE_ERRORS.items():
                 if text in line:
                     raise OSError(number, text)
             if _NO_MEMORY.search(line):
-                raise BuildResourceError(f"{failure}: {line}; free some memory")
+                raise BuildResourceError(
+                    f"{failure}: {line}; free some memory, or split a source that needs more than"
+                    f" the limit of {MEMORY_BYTES >> 30} GiB"
+                )
         if result.returncode < 0:
             raise BuildResourceError(
                 f"{failure}: signal {-result.returncode} ended the compiler; check the memory and"
@@ -202,6 +206,16 @@ def scratch_folder(parent: Path) -> Iterator[Path]:
     parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=parent.resolve(), prefix=".build-") as scratch:
         yield Path(scratch)
+
+
+def _include_cycle(output: bytes) -> str:
+    """Describe a cycle by its most frequent file. The error itself may be in a file beside it."""
+    files = Counter(_LOCATION.findall(output.decode(errors="replace")))
+    name = files.most_common(1)[0][0] if files else "a file"
+    return (
+        f"{name} includes itself without end, directly or through other files; remove that include,"
+        " or add an include guard such as #pragma once"
+    )
 
 
 def _first_error(lines: Sequence[str]) -> str:

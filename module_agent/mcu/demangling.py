@@ -11,6 +11,17 @@ MANGLED = re.compile(r"_Z[\w.$]+", re.ASCII)
 TIMEOUT_S = 30.0
 
 
+def without_parameters(name: str) -> str:
+    """Shorten a function name that another tool has demangled to the form of `demangled`."""
+    name = name.replace("(anonymous namespace)::", "").partition(" [clone ")[0]
+    head, depth = re.sub(r"(?<=\))( const| volatile| &&?)+$", "", name), 0
+    for index in reversed(range(len(head) if head.endswith(")") else 0)):
+        depth += (head[index] == ")") - (head[index] == "(")
+        if depth == 0:
+            return head[:index]
+    return name
+
+
 def demangled(symbols: Iterable[str]) -> dict[str, str]:
     """Return the qualified name of each C++ symbol, without parameters; none without binutils."""
     mangled = sorted(filter(MANGLED.fullmatch, symbols))

@@ -63,9 +63,9 @@ def _preprocess_language(compilation: Compilation) -> tuple[Preprocessed | None,
     assembly = [compilation.path(unit) for unit in compilation.units if unit not in units]
     units = units or ["-xc", os.devnull]
     rules = compilation.run([_QUIET, "-M", "-MF", "-", *units])
-    text = compilation.run([_QUIET, "-E", "-dI", "-v", *units])
+    text = rules if rules.returncode else compilation.run([_QUIET, "-E", "-dI", "-v", *units])
     headers = make_prerequisites(rules.stdout)
-    if rules.returncode or text.returncode or not headers:
+    if text.returncode or not headers:
         return None, Inputs((), (), complete=False)
     report = os.fsdecode(text.stderr)
     headers = [header for header in headers if header != os.devnull]

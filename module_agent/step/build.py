@@ -11,10 +11,12 @@ from pathlib import Path
 
 from module_agent.mcu.build import ROOT, find_compiler
 from module_agent.mcu.cache import cached_build, preprocessed
-from module_agent.mcu.compiler import CXX_SUFFIXES, HOST, Compilation, CompileError
+from module_agent.mcu.compiler import HOST, Compilation
 from module_agent.mcu.cores import CORE_FLAGS, CoreName, McuError
 from module_agent.mcu.file_states import file_state
-from module_agent.step.sources import STEP, Sources, read_sources
+from module_agent.mcu.limits import BuildLimitError
+from module_agent.step.build_errors import SERVO_MACRO, StepCompilation
+from module_agent.step.sources import Sources, read_sources
 from protocol.process.streams import one_line
 from protocol.robot.step import StepBuild
 
@@ -39,7 +41,6 @@ PORT_SCRIPT = SUPPORT / "port/chip.ld"
 RUNNER = SUPPORT / "runner.c"
 COMPILER_WARNING = re.compile(r"\S.*:\d+: warning: ")
 ROLL_ACCESS = re.compile(rb"(?:->|\.)\s*+roll\b")
-UNDEFINED = re.compile(r"undefined (?:reference to [`']|symbol: )([^']+)")
 WARNINGS_SHOWN = 10
 SHARED_DIGITS = 16
 """A source's hash ends like `Sources.sha256`, so that a search needs no compiler to rule it out."""
@@ -85,9 +86,9 @@ def step_compilation(
     macros = {**dict(build.defines), **(options or {})}
     unit_flags: tuple[tuple[str, str], ...] = ()
     if build.servo is not None:
-        macros["DECMESH_SERVO"] = build.servo
+        macros[SERVO_MACRO] = build.servo
         # With this macro, decmesh_servo.h defines a variable, which only one unit may have.
-        unit_flags = tuple((unit, "-UDECMESH_SERVO") for unit in units[1:])
+        unit_flags = tuple((unit, f"-U{SERVO_MACRO}") for unit in units[1:])
         units.append(str(SERVO_ADAPTER))
     common = [
         *FLAGS,
@@ -108,7 +109,7 @@ def step_compilation(
             units = [*map(str, PORT_SOURCES), *units]
         else:
             flags.append(f"-T./{sources.linker_script}")
-    command = Compilation(
+    command: Compilation = StepCompilation(
         compiler, tuple(flags), tuple(units), ("-lm",), sources.folder, core or HOST, (), unit_flags
     )
     if command.has_cxx:
@@ -170,6 +171,8 @@ def additional_headers(sources: Sources, core: CoreName | None) -> dict[str, str
     """
     try:
         compilation = step_compilation(sources, core)
+    except BuildLimitError:
+        raise
     except McuError:
         return {}
     found = preprocessed(compilation)
@@ -211,43 +214,10 @@ def cached_step_build(
 
     before = verified()
     name = "board.so" if core is None else f"{core}.elf"
-    try:
-        file = cached_build(name, step_compilation(before[0], core), _print_warnings)
-    except CompileError as error:
-        raise explained(error, before[0]) from None
+    file = cached_build(name, step_compilation(before[0], core), _print_warnings)
     if verified() != before:
         raise McuError(f"{source} has changed during its build; start a new run")
     return file
-
-
-def explained(error: CompileError, sources: Sources) -> CompileError:
-    """Add the fix to the linker's message about an undefined symbol."""
-    function = sources.build and sources.build.servo
-    undefined = rf"(undefined|hidden symbol).*[`'\"]_?({function}|decmesh_named_servo)['\"]"
-    if function and re.search(undefined, error.output):
-        line = (
-            f'{sources.units[0]} has no such control law; it must #include "decmesh_servo.h" and'
-            f" define float {function}(const decmesh_config *config, const decmesh_servo_input"
-            " *seen)"
-        )
-    elif found := UNDEFINED.search(str(error)):
-        line = f"{error}; {_fix_for_undefined(found[1], sources)}"
-    else:
-        return error
-    return CompileError(line, error.output)
-
-
-def _fix_for_undefined(symbol: str, sources: Sources) -> str:
-    """Return the advice for a symbol as the linker prints it, which is with parameters in C++."""
-    if symbol == STEP.decode():
-        return f'a source must #include "decmesh.h" and define {symbol}'
-    fix = 'list the file that defines it in the board\'s source, e.g. source = [..., "lib/pid.c"]'
-    if sources.build and sources.build.servo and not sources.build.sources:
-        fix = fix.replace("..., ", "")
-    is_plain = "(" not in symbol and not any(unit.endswith(CXX_SUFFIXES) for unit in sources.units)
-    if is_plain or "::" in symbol:
-        return fix
-    return f'{fix}; a function that C and C++ share must also be declared extern "C"'
 
 
 def cached_runner() -> Path:

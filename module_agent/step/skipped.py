@@ -33,9 +33,11 @@ def skipped_note(folder: Path, names: list[str], *, limit: int | None = NAMES_SH
     shown = ", ".join(names[:limit])
     if limit is not None and len(names) > limit:
         shown += f" and {len(names) - limit:,} more (decmesh firmware FOLDER lists all)"
+    has_sketch = any(name.endswith(".ino") for name in names)
+    sketch = "; a .ino file must first become a .cpp file" if has_sketch else ""
     return one_line(
         f"{folder}: skipped, not compiled: {shown}; list them in the board's source or"
-        " #include them, or build an ELF file and name it with mcu.elf"
+        f" #include them, or build an ELF file and name it with mcu.elf{sketch}"
     )
 
 

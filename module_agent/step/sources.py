@@ -8,6 +8,7 @@ that they include by name, but not the project's location. It needs no compiler;
 import hashlib
 import os
 import re
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -18,8 +19,12 @@ from protocol.robot.step import StepBuild
 
 FILES_MAX = 2000
 BYTES_MAX = 64 << 20
+ALIASES_MAX = 10
+"""A file with more names than this is reached through a cycle of links."""
 ASSEMBLY_SUFFIXES = (".s", ".S")
 SUFFIXES = (".c", *CXX_SUFFIXES, *ASSEMBLY_SUFFIXES, ".ld")
+HEADER_SUFFIXES = (".h", ".hh", ".hpp")
+SKETCH_SUFFIXES = (".ino", ".pde")
 STEP = b"decmesh_step"
 _INCLUDE = re.compile(rb'#[ \t]*+include[ \t]*+(?:["<]([^">\r\n\0]{1,1024})[">]|[A-Za-z_])')
 
@@ -47,7 +52,7 @@ def read_sources(source: Path, build: StepBuild | None = None) -> Sources:
         for name in include_dirs:
             if not (folder / name).is_dir():
                 raise McuError(f"the include folder {folder / name} is missing; correct the path")
-        files = _with_includes(folder, [*units, *filter(None, [script])], include_dirs)
+        files = _with_includes(folder, [*units, *filter(None, [script])], build)
     except OSError as error:
         raise McuError(f"cannot read {error.filename}: {error.strerror}") from None
     digest = hashlib.sha256()
@@ -70,6 +75,15 @@ def whole_firmware_file(sources: Sources) -> str | None:
         return sources.linker_script or next(steps, None)
     except OSError as error:
         raise McuError(f"cannot read {error.filename}: {error.strerror}") from None
+
+
+def sketch_problem(file: Path) -> str:
+    """Return the error for an Arduino sketch."""
+    return (
+        f"{file} is an Arduino sketch, which decmesh does not compile; move its code to"
+        f" {file.stem}.cpp, declare each function before its use, and define the Arduino functions"
+        " that it calls"
+    )
 
 
 def _inputs(source: Path, build: StepBuild | None) -> tuple[tuple[str, ...], str | None]:
@@ -98,6 +112,10 @@ def _entry_files(folder: Path, entry: str, *, is_listed: bool) -> list[str]:
             raise McuError(f"{path} is not C source; name an ELF file with mcu.elf")
         if not path.exists():
             raise McuError(f"{path} does not exist; correct the path")
+        if path.suffix.lower() in SKETCH_SUFFIXES:
+            raise McuError(sketch_problem(path))
+        if path.suffix in HEADER_SUFFIXES:
+            raise McuError(f"{path} is a header; remove it, and list its folder in include_dirs")
         raise McuError(
             f"{path} is not a folder or source file ({', '.join(SUFFIXES)}); correct the path"
         )
@@ -105,6 +123,8 @@ def _entry_files(folder: Path, entry: str, *, is_listed: bool) -> list[str]:
     if c and not is_listed and not _needs_cxx(path, c, cxx, has_script=bool(scripts)):
         cxx = ()
     names = (*c, *cxx, *(_names(path, *ASSEMBLY_SUFFIXES) if scripts else ()), *scripts)
+    if not names and (sketches := _names(path, *SKETCH_SUFFIXES)):
+        raise McuError(sketch_problem(path / sketches[0]))
     if not names:
         raise McuError(f"{path} has no .c file and no C++ file; correct the path")
     return [str(Path(entry, name)) for name in names]
@@ -133,9 +153,7 @@ def _names(folder: Path, *suffixes: str) -> tuple[str, ...]:
     return tuple(sorted(file.name for file in files if not file.name.startswith(".")))
 
 
-def _with_includes(
-    folder: Path, pending: list[str], include_dirs: Sequence[str]
-) -> dict[str, bytes]:
+def _with_includes(folder: Path, pending: list[str], build: StepBuild | None) -> dict[str, bytes]:
     """Return the hash of each file and of those that it includes, by name."""
     hashes: dict[str, bytes] = {}
     size = 0
@@ -145,14 +163,30 @@ def _with_includes(
             continue
         size += (folder / name).stat().st_size
         if size > BYTES_MAX or len(hashes) == FILES_MAX:
-            raise McuError(
-                f"the sources in {folder} exceed {FILES_MAX} files or {BYTES_MAX >> 20} MiB; build"
-                " an ELF file and name it with mcu.elf"
-            )
+            raise McuError(_excess([folder / each for each in (*hashes, name)], build))
         content = (folder / name).read_bytes()
         hashes[name] = hashlib.sha256(content).digest()
-        pending += _included(folder, name, content, include_dirs)
+        pending += _included(folder, name, content, build.include_dirs if build else ())
     return hashes
+
+
+def _excess(files: Sequence[Path], build: StepBuild | None) -> str:
+    """Return the error for files that exceed a limit. Raises OSError."""
+    ((repeated, count),) = Counter(map(os.path.realpath, files)).most_common(1)
+    if count > ALIASES_MAX:
+        return f"{repeated} includes itself through a linked folder; correct its #include lines"
+    # An ELF file replaces the whole firmware, so it cannot hold a control law.
+    other_fix = "" if build and build.servo else ", or build an ELF file and name it with mcu.elf"
+    if len(files) > FILES_MAX:
+        return (
+            f"the sources and their headers exceed the limit of {FILES_MAX:,} files; list and"
+            f" include only those that the board needs{other_fix}"
+        )
+    size, largest = max((file.stat().st_size, file) for file in files)
+    return (
+        f"the sources and their headers exceed the limit of {BYTES_MAX >> 20} MiB, and {largest}"
+        f" has {size / (1 << 20):,.1f} MiB; shorten it, or embed its data with .incbin{other_fix}"
+    )
 
 
 def _included(

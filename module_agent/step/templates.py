@@ -87,4 +87,6 @@ def has_step_sources(folder: Path) -> bool:
     suffixes = (".c", ".h", ".hpp", *CXX_SUFFIXES)
     files = (file for file in folder.glob("*") if file.suffix in suffixes)
     contents = (file.read_bytes() for file in files if file.is_file())
+    if any(folder.glob("*.ino")):  # The build explains how to convert a sketch.
+        return True
     return any(header in content for content in contents for header in HEADER_NAMES)

@@ -45,7 +45,7 @@ def test_parallel_builds_leave_one_complete_file(tmp_path):
 @pytest.mark.slow
 def test_a_cached_firmware_is_not_built_again(monkeypatch):
     elf = cached_firmware("cortex-m7")
-    monkeypatch.delattr(subprocess, "run")
+    monkeypatch.delattr(subprocess, "Popen")
     assert cached_firmware("cortex-m7", {"SAMPLES": 160}) == elf
 
 

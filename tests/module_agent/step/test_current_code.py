@@ -123,7 +123,7 @@ def test_an_unchanged_build_runs_no_compiler_and_a_damaged_one_is_replaced(sourc
             pool.map(cached_step_build, [source] * 2, [digest(source)] * 2, [None] * 2)
         )
     with monkeypatch.context() as patch:
-        patch.delattr(subprocess, "run")
+        patch.delattr(subprocess, "Popen")
         write(source / "notes.txt", "")
         assert cached_step_build(source, digest(source), None) == library
     library.write_bytes(b"")
@@ -190,7 +190,7 @@ def test_the_digest_has_neither_system_headers_nor_paths(source, monkeypatch, tm
     assert digest(moved) == digest(source) != released
     assert find_firmware(moved.parent, StepSpec("source", digest(source))) == moved
     assert cached_step_build(moved, released, None).is_file()
-    monkeypatch.delattr(subprocess, "run")
+    monkeypatch.delattr(subprocess, "Popen")
     assert find_firmware(source, StepSpec("source", released)) == source
     assert find_firmware(tmp_path, StepSpec("source", "0" * 64)) is None
 

@@ -19,6 +19,9 @@ from module_agent.step.sources import read_sources, whole_firmware_file
 from protocol.robot.scenario import BoardSettings, ConflictError, CustomClass
 from protocol.robot.step import rounded_param_problems
 
+REFERENCE_MAX = 256
+"""The limit of `CustomClass.reference`."""
+
 
 def split_further_sources(
     scenario: ScenarioTable, sources: Mapping[str, Source]
@@ -60,6 +63,11 @@ def _identified(source: Source, board: BoardTable, further: Sequence[str]) -> Cu
     file, function = Path(source.path), source.reference.partition(":")[2]
     build = replace(step_build(board, file.parent, further), servo=function)
     key, reference = f"board.{board.joint}", f"{file.name}:{function}"
+    if len(reference) > REFERENCE_MAX:
+        raise ConflictError(
+            f"{key}.controller: the names of file and function have {len(reference)} characters;"
+            f" shorten them to {REFERENCE_MAX}"
+        )
     try:
         sources = read_sources(file, build)
         if firmware := whole_firmware_file(sources):

@@ -35,6 +35,7 @@ from module_agent.custom.parameters import parameter_problem
 from module_agent.custom.program import REFERENCE
 from module_agent.firmware.config import ProgramSource, Source
 from module_agent.firmware.election.protocols import PROTOCOLS, NodeConfig
+from module_agent.step.sources import HEADER_SUFFIXES, SKETCH_SUFFIXES, sketch_problem
 from protocol.robot.settings import FUNCTION_REFERENCE
 from protocol.robot.step import COMPILED_SUFFIXES
 
@@ -45,10 +46,30 @@ _FUNCTION = re.compile(rf"([^\x00-\x1f:]*/)?{FUNCTION_REFERENCE}")
 def _validate_controller(text: str) -> str:
     if not (_CLASS.fullmatch(text) or _FUNCTION.fullmatch(text)):
         raise ValueError(
-            f"invalid class reference {text!r}; expected e.g. my_module:MyClass, or"
+            _function_problem(text)
+            or f"invalid class reference {text!r}; expected e.g. my_module:MyClass, or"
             " servo.c:torque_nm for a function in C"
         )
     return text
+
+
+def _function_problem(reference: str) -> str | None:
+    """Return the error of a reference that is meant as a function in a file, if it has one."""
+    name, _, function = reference.partition(":")
+    file = Path(name)
+    if file.suffix.lower() in SKETCH_SUFFIXES:
+        return sketch_problem(file)
+    if file.suffix in HEADER_SUFFIXES:
+        return f"{name} is a header; name a .c or .cpp file that includes it"
+    is_valid = function.isascii() and function.isidentifier()
+    if file.suffix not in COMPILED_SUFFIXES or is_valid:
+        return None
+    if not function:
+        return f"{name} needs the name of its function; write e.g. {name}:torque_nm"
+    fix = f"use ASCII letters, digits and _ with no digit first, e.g. {name}:torque_nm"
+    if "::" in function:
+        fix = "a control law cannot be in a class or namespace, so call it from a global function"
+    return f"invalid function name {function!r:.60}; {fix}"
 
 
 def _validate_reference(text: str) -> str:
@@ -137,7 +158,7 @@ def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -
             controllers.errors.extend(_adapter_errors(path, file, params, folders))
             continue
         if file is None:
-            controllers.errors.append(f"{path}: {_not_found(reference, folders)}")
+            controllers.errors.extend(_missing_errors(path, reference, interface, folders))
             continue
         if file.suffix in COMPILED_SUFFIXES:  # Its hash depends on the board's build keys.
             controllers.sources[reference] = Source(reference, str(file), "")
@@ -154,6 +175,14 @@ def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -
             controllers.errors.append(f"{path}: {problems[key]}")
     controllers.errors.extend(_unused_build_keys(tree, controllers.sources))
     return controllers._replace(errors=list(dict.fromkeys(controllers.errors)))
+
+
+def _missing_errors(
+    path: str, reference: str, interface: ControllerInterface, folders: Sequence[Path]
+) -> Iterator[str]:
+    problem = _function_problem(reference) if interface is SERVO else None
+    if problem is None or _CLASS.fullmatch(reference):  # Otherwise, the schema reports it.
+        yield f"{path}: {problem or _not_found(reference, folders)}"
 
 
 def _adapter_errors(
