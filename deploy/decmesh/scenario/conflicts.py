@@ -45,7 +45,7 @@ from decmesh.scenario.schema.tables import (
 from decmesh.scenario.sockets import socket_conflicts, with_sockets
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from decmesh.scenario.traces.replays import trace_conflicts
-from decmesh.scenario.user_code.controllers import has_compiled_controller
+from decmesh.scenario.user_code.controllers import is_function, reference_for
 from decmesh.scenario.user_code.step_firmware import source_conflicts
 from protocol.process.certificates import certificate_name_conflicts
 from protocol.robot.biped import ANKLES, CHAIN_JOINTS, LEGS, with_ankle_link
@@ -81,13 +81,7 @@ def find_conflicts(
     valid_boards = [board for board in boards if board is not None]
     socket_errors, with_all_sockets = _sockets(tree, boards)
     yield from socket_errors
-    yield from source_conflicts(
-        [
-            board
-            for board, entry in zip(boards, entries if _is_list(entries) else (), strict=True)
-            if board is not None and not has_compiled_controller(entry, tree)
-        ]
-    )
+    yield from source_conflicts([board for board in valid_boards if not _has_law(board, tree)])
     if rig is not None and all(boards):
         yield from _rig_conflicts(rig, with_all_sockets or valid_boards)
         yield from _transport_conflicts(rig, run, valid_boards, tree)
@@ -479,3 +473,8 @@ def _is_list(values: object) -> TypeGuard[list[Any]]:
 
 def _whole_ticks_error(path: str, value: str, tick_ms: float) -> str:
     return f"{path}: {value} is not a whole number of ticks of {tick_ms:g} ms"
+
+
+def _has_law(board: BoardTable, tree: dict[str, Any]) -> bool:
+    """Return whether a board has a control law in C, to which its `source` then belongs."""
+    return is_function(reference_for(board.joint, board.controller, tree.get("controller")))

@@ -65,7 +65,7 @@ def _has_own_control_law(board: Table) -> bool:
 
 
 def _has_step_boards(tables: Table) -> bool:
-    return any(_stated(tables, "board.*.source")) and not names_compiled_controller(tables)
+    return any(_stated(tables, "board.*.source")) and not names_compiled_controller(dict(tables))
 
 
 SPRING = Unused(

@@ -230,13 +230,12 @@ def is_compiled(source: Source) -> bool:
 
 def names_compiled_controller(tree: dict[str, Any]) -> bool:
     """Return whether a controller of a scenario is written like a function in C or C++."""
-    return any(_FUNCTION.fullmatch(use.reference) for use in _uses(tree))
+    return any(is_function(use.reference) for use in _uses(tree))
 
 
-def has_compiled_controller(board: dict[str, Any], tree: dict[str, Any]) -> bool:
-    """Return whether a board's controller is written like a function in C or C++."""
-    named = reference_for(str(board.get("joint")), board.get("controller"), tree.get("controller"))
-    return isinstance(named, str) and bool(_FUNCTION.fullmatch(named))
+def is_function(reference: object) -> bool:
+    """Return whether a reference is written like a function in C or C++."""
+    return isinstance(reference, str) and bool(_FUNCTION.fullmatch(reference))
 
 
 def reference_for(joint: str, board_reference: str | None, common: Any) -> str | None:
