@@ -17,7 +17,7 @@ from decmesh.scenario.messages.replaced_lists import LISTS, Layers
 from decmesh.scenario.notes import board_notes
 from decmesh.scenario.prepare import Draft, Prepared, prepare, read_draft
 from decmesh.scenario.reading import SCENARIOS, WrittenScenario
-from decmesh.scenario.saved_paths import with_saved_paths
+from decmesh.scenario.saved_paths import with_class_objects, with_saved_paths
 from decmesh.scenario.settings import KeyPathError, joints_of, put
 from decmesh.scenario.user_code.class_objects import replace_classes, require_importable
 from decmesh.scenario.uses import CHECK, INSPECT, Topic, Use, run_use
@@ -201,7 +201,8 @@ class EditableScenario:
                 f"{file}: cannot overwrite the file that this scenario extends; choose another name"
             )
         tables = deepcopy(self.tables)
-        require_importable(replace_classes(tables), "saved in a scenario file")
+        require_importable(classes := replace_classes(tables), "saved in a scenario file")
+        tables = with_class_objects(tables, classes, self._folders)
         tables, notes = with_saved_paths(tables, file.parent)
         for note in notes:
             warn_at_call(note)

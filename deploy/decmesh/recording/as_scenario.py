@@ -2,13 +2,12 @@
 
 The file is self-contained: it holds the recorded scenario with all overrides and stimulus samples,
 and an event for each command that took effect. It is resolved again and compared with the
-recording. Custom code is named in the file, but never searched for or executed.
+recording. Custom code is named in the file, but never executed; see `code_paths`.
 """
 
 import textwrap
 import tomllib
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from dataclasses import dataclass
 from operator import itemgetter
 from pathlib import Path
@@ -16,8 +15,8 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from decmesh.failure import FailedError
-from decmesh.launch.processes import SCENARIO
 from decmesh.recording.arrays import Recording
+from decmesh.recording.code_paths import located_tables, with_distinct_names, with_launched_paths
 from decmesh.recording.continuation import queued_at_end
 from decmesh.recording.reading import read_recording
 from decmesh.recording.recorded_events import recorded_tables
@@ -25,16 +24,13 @@ from decmesh.recording.replay.custom import NamedProgram, named_controllers, shi
 from decmesh.recording.schedule import Timed, schedule_of
 from decmesh.recording.trajectory import Simulation
 from decmesh.scenario.inverse_events import event_tables
-from decmesh.scenario.inverse_tables import scenario_tables
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import FILE_BYTES_MAX, WrittenScenario
-from decmesh.scenario.schema.units import Table
 from decmesh.scenario.specification import ALLOW, TOLERATE
-from decmesh.scenario.user_code.program_folders import has_programs, with_relative_folders
+from decmesh.scenario.user_code.copies import source_key
 from decmesh.scenario.writing import EXTENDS, toml
 from decmesh.upgrade.origin import Origin
 from plant_server.session.record import COMPLETE, NATURAL_ENDINGS
-from protocol.process import scenario_loader
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
 from protocol.robot.event_text import EventFormatter
@@ -79,7 +75,8 @@ def saved_scenario(path: Path, folder: Path | None = None) -> SavedScenario:
         scenario = replace(scenario, run=replace(scenario.run, ticks=run.end_tick), events=())
     scenario = replace(scenario, failsafe=Origin(recording.facts).failsafe(scenario, 0))
     schedule = schedule_of(run.events, scenario, run.end_tick)
-    tables, formatter = _tables(scenario, path, folder), EventFormatter.from_scenario(scenario)
+    located, clashes = with_distinct_names(with_launched_paths(scenario, path))
+    tables, formatter = located_tables(located, folder), EventFormatter.from_scenario(scenario)
     if any(named.sha256 in shipped_files() for named in named_controllers(scenario)):
         tables = {EXTENDS: "paper"} | tables  # The built-in controllers are in its folder.
     commands = [*schedule.commands, *_late_ends(recording)]
@@ -96,7 +93,7 @@ def saved_scenario(path: Path, folder: Path | None = None) -> SavedScenario:
     deviations = [schedule.deviation] if schedule.deviation else []
     fixes = Origin(recording.facts).fixes(run.scenario, [event for _, event in run.events])
     deviations += [f"a later correction can change the motion: {fix}" for fix in fixes]
-    needs, loaded = list(_needs(run.scenario)), None
+    needs, loaded = [*clashes, *_needs(located)], None
     try:
         loaded = _without_custom_code(body)
         deviations += _differences(loaded, scenario)
@@ -107,22 +104,6 @@ def saved_scenario(path: Path, folder: Path | None = None) -> SavedScenario:
     origin = f"Saved from a run of {scenario.name}, which has the state_sha256 {run.state_sha256}."
     header = "".join(map(_comment, (origin, *deviations, *needs)))
     return SavedScenario(f"{header}\n{body}", run.state_sha256, deviations, needs, loaded)
-
-
-def _tables(scenario: Scenario, path: Path, folder: Path | None) -> Table:
-    """Return the tables, with the folders of JSON programs if the run folder still has them."""
-    if not has_programs(scenario):
-        return scenario_tables(scenario)
-    with suppress(ScenarioError, OSError):
-        file = (path if path.is_dir() else path.parent) / SCENARIO
-        launched = scenario_loader.load(str(file), []).rig.sources
-        programs = (each for each in named_controllers(scenario) if isinstance(each, NamedProgram))
-        paths = {each.sha256: launched.get(each.sha256, "") for each in programs}
-        present = {key: each for key, each in paths.items() if Path(each).parent.is_dir()}
-        rig = replace(scenario.rig, sources=scenario.rig.sources | present)
-        scenario = replace(scenario, rig=rig)
-    tables = scenario_tables(scenario)
-    return tables if folder is None else with_relative_folders(tables, {}, folder, ())
 
 
 def _late_ends(recording: Recording) -> list[Timed]:
@@ -153,13 +134,16 @@ def _comment(text: str) -> str:
 
 
 def _needs(scenario: Scenario) -> Iterator[str]:
+    keys = {each.joint: source_key(scenario, each) for each in scenario.boards if each.controller}
     for named in named_controllers(scenario):
         if isinstance(named, NamedProgram):
             yield f"running the file starts {named}; check its command and folder"
         elif not named.has_file:
             yield f"{named} existed only in a Python process; put it in a module and name that"
         elif named.sha256 not in shipped_files():
-            yield f"running the file executes {named}; put its source beside the file"
+            key = keys.get(named.user) or named.reference.partition(":")[0]
+            path = scenario.rig.sources.get(key, "")
+            yield one_line(f"running the file executes {named}; {_location(path, 'its source')}")
     for joint, argv in scenario.rig.commands.items():
         yield one_line(f"running the file starts {' '.join(argv)!r} for {joint}; check its paths")
     users: dict[str, list[str]] = {}
@@ -167,9 +151,15 @@ def _needs(scenario: Scenario) -> Iterator[str]:
         users.setdefault(scenario.rig.firmware[joint], []).append(joint)
     for firmware, joints in users.items():
         need = "needs" if len(joints) == 1 else "need"
-        yield one_line(
-            f"{', '.join(joints)} {need} the firmware {firmware}; put it beside the file"
-        )
+        name, location = Path(firmware).name, _location(firmware, "it")
+        yield one_line(f"{', '.join(joints)} {need} the firmware {name}; {location}")
+
+
+def _location(path: str, subject: str) -> str:
+    """Return where a saved file expects a source or an ELF file."""
+    if Path(path).is_absolute():
+        return f"the file has the path of {subject}, so later edits apply"
+    return f"put {subject} beside the file" + (f", as {path}" if "/" in path else "")
 
 
 def _without_custom_code(text: str) -> Scenario:

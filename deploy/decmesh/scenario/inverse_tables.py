@@ -24,6 +24,7 @@ from decmesh.scenario.schema.tables import (
 )
 from decmesh.scenario.schema.units import Table, duration, in_ms, preimage, table_of
 from decmesh.scenario.two_legs.inverse import two_leg_tables
+from decmesh.scenario.user_code.copies import source_key
 from decmesh.scenario.user_code.step_firmware import compiled_keys, source_keys
 from module_agent.custom.program import FOLDER
 from module_agent.firmware.superposition import FULL
@@ -184,7 +185,7 @@ def board_table(scenario: Scenario, index: int) -> Table:
     if source is not None and board.step is not None:
         table |= source_keys(source, board.step.build)
     if board.controller is not None and board.compiled is not None:
-        table |= compiled_keys(board.controller, scenario.rig.sources[board.controller.module])
+        table |= compiled_keys(board.controller, scenario.rig.sources[source_key(scenario, board)])
     if board.estimators is not None:  # Even an empty table enables them.
         table["estimators"] = table_of(board_tables.EstimatorTable, board.estimators, tick_ms)
     if board.mcu is not None:

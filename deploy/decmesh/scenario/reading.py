@@ -28,6 +28,7 @@ from decmesh.scenario.settings import (
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.traces.files import with_trace_paths
 from decmesh.scenario.two_legs.earlier_files import mark_saved_rules
+from decmesh.scenario.user_code.class_folders import resolve_class_folders
 from decmesh.scenario.user_code.controllers import resolve_compiled_paths
 from decmesh.scenario.user_code.program_folders import tie_programs
 from decmesh.scenario.user_code.programs import resolve_here
@@ -113,11 +114,11 @@ def _read(
         supported_format(tree.get("format", CURRENT_FORMAT))
     except ValueError as error:
         raise ScenarioError(f"{path}: format: {error}") from error
-    resolve_paths(tree, path.parent)
-    tree = with_trace_paths(tree, path.parent.resolve().joinpath)
     base_name, election = tree.get("extends"), tree.get("election")
     if isinstance(election, str):
         tree["election"] = {protocol_key(election): election}
+    resolve_paths(tree, path.parent)
+    tree = with_trace_paths(tree, path.parent.resolve().joinpath)
     on_file(path, tree)
     try:
         if not isinstance(base_name, str):
@@ -141,6 +142,7 @@ def resolve_paths(tree: dict[str, Any], folder: Path) -> None:
     resolve_keys_folder(tree, folder)
     resolve_firmware_paths(tree, folder)
     resolve_compiled_paths(tree, folder)
+    resolve_class_folders(tree, folder)
 
 
 def _base_path(path: Path, base_name: str, *, depth: int) -> Path:

@@ -13,6 +13,7 @@ from decmesh.scenario.board_changes import BOARD
 from decmesh.scenario.formats import CURRENT_FORMAT
 from decmesh.scenario.key_units import USER_TABLES
 from decmesh.scenario.reading import SCENARIOS, extended, read_scenario
+from decmesh.scenario.saved_paths import with_relative_classes, with_same_files
 from decmesh.scenario.settings import joints_of
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.traces.files import with_trace_paths
@@ -41,18 +42,19 @@ def scenario_text(
     complete, base_tables = with_program_folders(complete, folders), _without_extends(base_tables)
 
     def text(own: dict[str, Any]) -> str:
-        own = with_relative_folders(own, complete, folder, folders)
+        own = with_relative_classes(with_relative_folders(own, complete, folder, folders), folder)
         return toml(with_trace_paths(own, lambda path: os.path.relpath(path, folder.resolve())))
 
-    if base is None:
-        return text(complete)
-    changed = version | differences(complete, base_tables)
-    short = [_with_boards_by_joint(changed, complete, base_tables)] if by_joint else []
-    for extension in (*short, changed):
-        with suppress(ResolutionError):
-            if extended(base_tables, extension) == complete:
-                return text({EXTENDS: _extends_value(base, folder), **extension})
-    return text(complete)  # An extending file cannot remove a key.
+    if base is not None:
+        wanted = with_same_files(complete, folders, [folder, *folders])
+        changed = version | differences(wanted, base_tables)
+        short = [_with_boards_by_joint(changed, wanted, base_tables)] if by_joint else []
+        for extension in (*short, changed):
+            with suppress(ResolutionError):
+                if extended(base_tables, extension) == wanted:
+                    return text({EXTENDS: _extends_value(base, folder), **extension})
+    # An extending file cannot remove a key.
+    return text(with_same_files(complete, folders, [folder]))
 
 
 def _with_boards_by_joint(
@@ -150,4 +152,6 @@ def _extends_value(path: Path, folder: Path) -> str:
     if path.parent == SCENARIOS:
         return path.stem
     relative = os.path.relpath(path, folder)
+    if os.path.realpath(folder / relative) != os.path.realpath(path):  # `..` follows a link.
+        relative = os.path.relpath(path.parent.resolve() / path.name, folder.resolve())
     return relative if relative.endswith(".toml") or "/" in relative else f"./{relative}"

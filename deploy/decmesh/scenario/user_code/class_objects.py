@@ -28,7 +28,7 @@ def replace_classes(tree: dict[str, Any]) -> dict[str, type]:
     Raises `ScenarioError` for an instance or a function in place of a class.
     """
     references: dict[type, str] = {}
-    for path, table, key in _slots(tree):
+    for path, table, key in class_slots(tree):
         value = table.get(key)
         if isinstance(value, type):
             if value not in references:
@@ -61,7 +61,7 @@ def require_importable(classes: dict[str, type], purpose: str) -> None:
             )
 
 
-def _slots(tree: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any], str]]:
+def class_slots(tree: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any], str]]:
     """Yield the path, table and key of every entry that may name a class."""
     common, election, boards = tree.get("controller"), tree.get("election"), tree.get("board")
     yield "controller", tree, "controller"

@@ -7,7 +7,7 @@ from typing import Any
 
 from decmesh.atomic_file import atomic_text
 from decmesh.recording.table_files import Column, sparse, write_tables
-from decmesh.scenario.reading import read_scenario, tree_of
+from decmesh.scenario.reading import read_scenario, resolve_paths, tree_of
 from decmesh.scenario.writing import scenario_text
 from decmesh.studies.study.requirements import EVIDENCE, requirement_columns
 from decmesh.studies.study.row_judgement import STATUS
@@ -20,6 +20,7 @@ RUNS = "runs"
 def write_scenario(source: str, settings: Sequence[str], file: Path) -> None:
     """Write a runnable scenario with some values changed. Raises OSError."""
     tables = tree_of(source, settings)
+    resolve_paths(tables, Path())  # Those of the settings start at the working folder.
     with atomic_text(file) as output:
         output.write(scenario_text(tables, read_scenario(source).path, file.parent))
 

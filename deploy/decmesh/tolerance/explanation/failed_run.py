@@ -21,6 +21,7 @@ from decmesh.metrics.judging.durations import SETTLING_S, failure_end
 from decmesh.metrics.judging.follow_up import FollowUpPolicy, can_follow, is_built_in
 from decmesh.metrics.judging.follow_up_run import SLOWDOWN_MAX, TIMEOUT_S_MIN
 from decmesh.metrics.judging.judgement import Status
+from decmesh.recording.code_paths import located_tables, with_launched_paths
 from decmesh.recording.recorded_events import recorded_tables
 from decmesh.recording.replay.custom import (
     SHIPPED,
@@ -38,7 +39,7 @@ from decmesh.scenario.schema.event_tables import AnyEvent, InitialLinkFaultTable
 from decmesh.scenario.schema.units import Table, duration
 from decmesh.scenario.settings import put, value_of
 from decmesh.scenario.specification import ALLOW, allowed_in, without_claims
-from decmesh.scenario.user_code.program_folders import has_programs, with_relative_folders
+from decmesh.scenario.user_code.copies import source_key
 from decmesh.scenario.writing import EXTENDS, scenario_text, toml
 from decmesh.stability.redundancy import Suggestion
 from decmesh.tolerance.explanation.factors import Factors, Selection
@@ -50,6 +51,7 @@ from plant_server.session.socket_rules import check_socket_events
 from plant_server.spool.spool import Spool
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
+from protocol.robot.host_paths import with_code_paths
 from protocol.robot.scenario import BoardSettings, Scenario, ScenarioError, check
 
 AFTER_FALL_S_MAX = 60.0
@@ -68,6 +70,8 @@ class FailedRun:
     """The scenario file; None for a recording."""
     strict: bool = False
     custom: CustomParts = SANDBOXED
+    located: Scenario | None = None
+    """A recording's scenario with the paths of its custom code, for the saved file."""
     _outcomes: dict[Selection, Outcome | None] = field(default_factory=dict)
 
     @cached_property
@@ -100,7 +104,7 @@ class FailedRun:
             tree["require"] = texts = longer_requirements(scenario.requirements, {})
             scenario = replace(scenario, rig=replace(scenario.rig, requirements=tuple(texts)))
         resolve = self.resolve if self.file else partial(_with_events, scenario)
-        return FailedRun(scenario, tree, resolve, self.file, self.strict, self.custom)
+        return FailedRun(scenario, tree, resolve, self.file, self.strict, self.custom, self.located)
 
     def with_spare_links(self, suggestion: Suggestion) -> "FailedRun":
         """Return the run of the same events on a robot with more cables."""
@@ -110,7 +114,7 @@ class FailedRun:
         for key, _, value in (setting.partition("=") for setting in settings):
             put(tree, key, value_of(value))
         resolve = self.resolve if self.file else partial(_with_events, scenario)
-        return FailedRun(scenario, tree, resolve, self.file, self.strict, self.custom)
+        return FailedRun(scenario, tree, resolve, self.file, self.strict, self.custom, self.located)
 
     def file_text(self, selection: Selection, folder: Path) -> str:
         """Return the scenario file with these factors, to be saved in `folder`."""
@@ -118,9 +122,10 @@ class FailedRun:
         tree = self.tree | {key: value for key, value in tables.items() if key in self.tree}
         hardware, kept = self.factors.hardware, self.factors.kept_errors(selection)
         if self.file is None:
-            tree |= _board_tables(hardware.in_scenario(self.scenario, kept), self.custom, folder)
-            if has_programs(self.scenario):
-                tree = with_relative_folders(tree, {}, folder, ())
+            assert self.located is not None
+            paths = with_code_paths(hardware.in_scenario(self.scenario, kept), self.located)
+            code = located_tables(paths, folder)
+            tree |= {key: code[key] for key in ("board", "body", "election") if key in code}
             return toml({key: value for key, value in tree.items() if value})
         tree = without_claims(hardware.in_tables(tree, kept))
         return scenario_text(tree, self.file, folder, by_joint=True)
@@ -169,8 +174,13 @@ def from_file(source: WrittenScenario) -> FailedRun:
     return FailedRun(scenario, source.tree, resolve, source.path)
 
 
-def from_recording(analysis: RunAnalysis, custom: CustomParts) -> FailedRun:
-    """Prepare a recorded run, with the commands that were injected into it."""
+def from_recording(
+    analysis: RunAnalysis,
+    custom: CustomParts,
+    path: Path | None = None,
+    controllers: Path | None = None,
+) -> FailedRun:
+    """Prepare a run that was recorded at `path`, with the commands that were injected into it."""
     run, recording = analysis.trajectory, analysis.recording
     assert recording is not None
     after_ticks = round(AFTER_FALL_S_MAX / run.tick_s) if run.ending in NATURAL_ENDINGS else 0
@@ -182,13 +192,17 @@ def from_recording(analysis: RunAnalysis, custom: CustomParts) -> FailedRun:
         leader_events=(),
         failsafe=Origin(recording.facts).failsafe(run.scenario, 0),
     )
-    located = custom.with_program_paths(scenario) if isinstance(custom, RecordedParts) else scenario
+    located = scenario
+    if isinstance(custom, RecordedParts):
+        located = _with_permitted_paths(custom.with_program_paths(scenario), custom)
+    if path is not None and controllers is not None:  # A search by hash can find a backup copy.
+        located = with_launched_paths(located, path, below=controllers)
     tree = scenario_tables(located) | recorded_tables(recording, ticks)
     tree[ALLOW] = list(analysis.allow)
     if any(named.sha256 in shipped_files() for named in named_controllers(scenario)):
         tree = {EXTENDS: "paper"} | tree  # The built-in controllers are in its folder.
     resolve = partial(_with_events, scenario)
-    return FailedRun(scenario, tree, resolve, strict=analysis.strict, custom=custom)
+    return FailedRun(scenario, tree, resolve, None, analysis.strict, custom, located)
 
 
 def permitted_parts(head: Spool, controllers: Path | None) -> CustomParts:
@@ -208,24 +222,25 @@ def permitted_parts(head: Spool, controllers: Path | None) -> CustomParts:
     return custom
 
 
-def _board_tables(scenario: Scenario, custom: CustomParts, folder: Path) -> Table:
-    """Return the board tables of a recording, for a file in `folder`."""
-    if isinstance(custom, RecordedParts):
-        scenario = custom.with_program_paths(scenario)
-        if scenario.has_step_boards:
-            scenario = _with_firmware_paths(scenario, custom, folder)
-    tables = scenario_tables(scenario)
-    return {key: tables[key] for key in ("board", "body") if key in tables}
-
-
-def _with_firmware_paths(scenario: Scenario, custom: RecordedParts, folder: Path) -> Scenario:
-    """Return a scenario with the paths of its step firmware as seen from `folder`."""
-    paths = {
-        board.joint: os.path.relpath(custom.firmware_file(step.sha256).resolve(), folder.resolve())
+def _with_permitted_paths(scenario: Scenario, custom: RecordedParts) -> Scenario:
+    """Return a scenario with the paths of the classes and firmware that its repeats execute."""
+    sources = dict(scenario.rig.sources)
+    for named in named_controllers(scenario):
+        if not isinstance(named, NamedProgram):
+            name, folder = named.reference.partition(":")[0], custom.import_folder(named)
+            if named.sha256 in sources:  # A controller in C.
+                sources[named.sha256] = str(folder / name)
+            else:
+                sources[name] = str(folder / f"{name.replace('.', '/')}.py")
+    for board in scenario.boards:
+        if board.compiled is not None:
+            sources[source_key(scenario, board)] = sources[board.compiled.sha256]
+    firmware = {
+        board.joint: str(custom.firmware_file(step.sha256).absolute())
         for board in scenario.boards
         if (step := board.step) is not None
     }
-    return replace(scenario, rig=replace(scenario.rig, firmware=paths))
+    return replace(scenario, rig=replace(scenario.rig, sources=sources, firmware=firmware))
 
 
 def _has_own_image(board: BoardSettings) -> bool:
