@@ -17,6 +17,7 @@ from module_agent.firmware.board_log import BoardLog
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.controller import FaultError
 from module_agent.mcu.cores import McuError
+from module_agent.mcu.demangling import without_parameters
 from module_agent.step.build import cached_runner
 from module_agent.step.engine import StepInputs, StepOutputs
 from module_agent.step.layout import (
@@ -194,6 +195,7 @@ def _source_lines(library: Path, offsets: list[int]) -> list[str]:
     if program is None or not offsets:
         return []
     options = ["--functions", "--inlines", "--basenames", "--pretty-print", f"--exe={library}"]
+    options.append("--demangle")
     output = ""
     with suppress(OSError):
         output = subprocess.run(
@@ -205,4 +207,6 @@ def _source_lines(library: Path, offsets: list[int]) -> list[str]:
             check=False,
         ).stdout
     lines = (line.removeprefix(" (inlined by) ") for line in output.splitlines())
-    return [line.partition(" (discriminator")[0] for line in lines if "??" not in line]
+    calls = (line.partition(" (discriminator")[0].partition(" at ") for line in lines)
+    named = (f"{without_parameters(function)}{at}{place}" for function, at, place in calls)
+    return [call for call in named if "??" not in call]

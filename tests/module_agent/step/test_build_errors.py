@@ -1,5 +1,6 @@
 """An unusable source gets an error that is true and gives the fix."""
 
+import shutil
 from pathlib import Path
 
 import pytest
@@ -91,3 +92,16 @@ def test_a_file_that_includes_itself_through_links_is_named(monkeypatch):
 )
 def test_a_demangled_name_loses_its_parameters(name, short):
     assert without_parameters(name) == short
+
+
+@pytest.mark.slow
+@needs_compiler
+@pytest.mark.skipif(not shutil.which("addr2line"), reason="needs binutils")
+def test_a_crash_on_the_host_names_functions_as_the_source_does():
+    Path("servo.cpp").write_text(
+        f"{LAW}struct Pid {{ __attribute__((noinline)) float update(float) {{ throw 1; }} }};\n"
+        "float law(const decmesh_config *, const decmesh_servo_input *) {"
+        " return Pid().update(1); }\n"
+    )
+    keys = {"board.knee.controller": "servo.cpp:law", "run.duration_s": 0.01}
+    assert "in Pid::update at servo.cpp:2" in str(decmesh.run("paper", set=keys).summary)
