@@ -16,7 +16,6 @@ from decmesh.launch.folders import RUNS
 from decmesh.progress import progress
 from decmesh.scenario.uses import EXPLAIN
 from protocol.process.exit_codes import ExitCode
-from protocol.process.shell import quote
 from protocol.process.streams import one_line
 
 if TYPE_CHECKING:
@@ -102,7 +101,7 @@ def explain(
     else:
         count = sum(map(bool, search.outcomes.values()))
         print(f"Smallest failing scenario, from {count} run{'s' * (count != 1)}: {target}")
-    _log_usage(failed, target.parent)
+    _log_usage(failed)
 
 
 def _print_verdict(outcome: "Outcome", notes: list[str]) -> None:
@@ -129,12 +128,10 @@ def _save(failed: "FailedRun", smallest: "Selection", file: Path, *, replace: bo
             unfinished.write_text(text, "utf-8")
 
 
-def _log_usage(failed: "FailedRun", folder: Path) -> None:
-    """Name the options and variables that the saved scenario needs."""
+def _log_usage(failed: "FailedRun") -> None:
+    """Name the options that the saved scenario needs."""
     if failed.strict:
         log("the run was judged with --strict; use it for this scenario too")
-    if folders := failed.python_path(folder):
-        log(f"to run this scenario, set PYTHONPATH={quote(folders)}")
 
 
 def _scenario(path: Path) -> "tuple[Outcome, FailedRun | None, Difference | None]":
@@ -179,7 +176,7 @@ def _recording(
     if not (recorded := Outcome.of(judged, analysis.allow, strict=analysis.strict)).failures:
         return recorded, None, None
     custom = failed_run.permitted_parts(source.head, controllers)
-    failed = failed_run.from_recording(analysis, custom)
+    failed = failed_run.from_recording(analysis, custom, path, controllers)
     repeat = _repeated(failed)
     is_identical = repeat.state_sha256 == recorded.state_sha256
     difference = _difference(failed) if repeat.state_sha256 and not is_identical else None

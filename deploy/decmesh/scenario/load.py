@@ -66,6 +66,7 @@ from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from decmesh.scenario.two_legs.choice import choose_legs, with_joint_names
 from decmesh.scenario.two_legs.earlier_files import with_suitable_rules, without_saved_rules
 from decmesh.scenario.user_code import controllers
+from decmesh.scenario.user_code.class_folders import without_class_folders
 from decmesh.scenario.user_code.compiled import split_further_sources, with_compiled_controllers
 from decmesh.scenario.user_code.precedence import overridden_controllers
 from decmesh.scenario.user_code.program_folders import with_programs
@@ -200,10 +201,11 @@ def _validate_and_resolve(
     is_automatic = has_automatic_rounds(tree)
     try:
         tree, body = choose_legs(with_automatic_rounds(without_saved_rules(tree)))
+        tree, modules = without_class_folders(tree, folders)
     except ResolutionError as error:
         errors += (f"{path}: {line}" for line in str(error).splitlines()[:ERRORS_MAX])
         raise ScenarioError("\n".join(errors)) from error
-    custom = controllers.find(tree, folders, may_import)
+    custom = controllers.find(tree, folders, may_import, modules)
     table, lines = None, list[str]()
     try:
         table = ScenarioTable.model_validate(tree)

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from decmesh.scenario.schema.tables import BoardTable, ScenarioTable
 from decmesh.scenario.user_code.controllers import is_compiled, reference_for
+from decmesh.scenario.user_code.copies import copies
 from decmesh.scenario.user_code.step_firmware import source_paths, step_build
 from module_agent.firmware.config import Source
 from module_agent.mcu.cores import McuError
@@ -46,7 +47,7 @@ def with_compiled_controllers(
 
     Raises `ConflictError`.
     """
-    resolved = list(boards)
+    resolved, named = list(boards), dict[str, Source]()
     used = {key: source for key, source in sources.items() if not is_compiled(source)}
     for index, (board, table) in enumerate(zip(boards, tables, strict=True)):
         if board.controller and is_compiled(source := sources[board.controller.reference]):
@@ -54,7 +55,8 @@ def with_compiled_controllers(
                 raise ConflictError(f"board.{board.joint}.params: {problem}")
             controller = _identified(source, table, further.get(board.joint, ()))
             resolved[index], used[controller.module] = replace(board, controller=controller), source
-    return resolved, used
+            named[board.joint] = source
+    return resolved, used | dict(copies(resolved, named, used))
 
 
 def _identified(source: Source, board: BoardTable, further: Sequence[str]) -> CustomClass:

@@ -135,10 +135,16 @@ class _Use(NamedTuple):
     params: dict[str, Any]
 
 
-def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -> Controllers:
+def find(
+    tree: dict[str, Any],
+    folders: Sequence[Path],
+    may_import: MayImport,
+    modules: dict[str, Path] | None = None,
+) -> Controllers:
     """Find and check every class that a scenario names, even if it has other errors.
 
-    Class objects in `tree` are replaced by their references. Raises `ScenarioError`.
+    Class objects in `tree` are replaced by their references. `modules` has the files that
+    need no search. Raises `ScenarioError`.
     """
     objects = replace_classes(tree)
     controllers = Controllers(
@@ -151,7 +157,8 @@ def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -
             if problem := interface_problem(objects[reference], interface, params):
                 controllers.errors.append(f"{path}: {objects[reference].__name__}: {problem}")
             continue
-        file = _find_file(reference, [*folders, Path.cwd()])
+        file = (modules or {}).get(reference.partition(":")[0])
+        file = file or _find_file(reference, [*folders, Path.cwd()])
         if reference == REFERENCE and (file is None or hides_adapter(file, params)):
             # `program_folders` identifies each of its uses.
             controllers.sources[reference] = ProgramSource(reference, "", "")

@@ -1,6 +1,5 @@
 """The run to explain, from a scenario file or a recording, and its repeats with fewer factors."""
 
-import os
 from collections.abc import Callable
 from copy import deepcopy
 from dataclasses import dataclass, field
@@ -24,7 +23,6 @@ from decmesh.metrics.judging.judgement import Status
 from decmesh.recording.code_paths import located_tables, with_launched_paths
 from decmesh.recording.recorded_events import recorded_tables
 from decmesh.recording.replay.custom import (
-    SHIPPED,
     NamedProgram,
     RecordedParts,
     named_controllers,
@@ -129,15 +127,6 @@ class FailedRun:
             return toml({key: value for key, value in tree.items() if value})
         tree = without_claims(hardware.in_tables(tree, kept))
         return scenario_text(tree, self.file, folder, by_joint=True)
-
-    def python_path(self, folder: Path) -> str:
-        """Return the `PYTHONPATH` with which a file in `folder` finds a recording's classes."""
-        if not isinstance(self.custom, RecordedParts):
-            return ""
-        named = named_controllers(self.scenario)
-        needed = {self.custom.import_folder(n) for n in named if not isinstance(n, NamedProgram)}
-        searched = {path.resolve() for path in (SHIPPED, folder, Path.cwd())}
-        return os.pathsep.join(os.path.relpath(path) for path in sorted(needed - searched))
 
     def _scenario_with(self, selection: Selection) -> Scenario:
         hardware, kept = self.factors.hardware, self.factors.kept_errors(selection)
