@@ -19,7 +19,6 @@ from decmesh.recording.replay.external_boards import ExternalBoards
 from decmesh.recording.replay.replayed_tick import Link, LinkDraw, ReplayedTick
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import CustomParts, assemble, build_native_board
-from module_agent.backend import has_python_parts
 from module_agent.firmware.board import Board
 from module_agent.firmware.board_in_c import BoardInC
 from module_agent.firmware.config import BoardConfig
@@ -87,8 +86,14 @@ def _link_draw(delivery: FrameDelivery, link: LinkModel) -> LinkDraw:
 def _build_fast_board(
     config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts
 ) -> Firmware:
-    """Prefer C, except with Python parts: only a Python board accepts a recorded final torque."""
-    build = assemble if has_python_parts(config) and config.step is None else build_native_board
+    """Prefer C, unless the board would change the torque of its custom servo.
+
+    A recorded torque already contains the changes of the fail-operational mode and of the sideways
+    balance. Only a Python board can skip them (`FinalTorque`).
+    """
+    changes_torque = config.failsafe is not None or config.sideways is not None
+    needs_python = config.controller is not None and config.step is None and changes_torque
+    build = assemble if needs_python else build_native_board
     return build(config, run_id, incarnation, custom=custom)
 
 
@@ -127,7 +132,8 @@ class Replay:
             return None
         plant = self.twin.lockstep.plant
         bus = None if plant.bus is None else plant.bus.last
-        block = self._loop.run(ticks_max, Detail.FRAMES)
+        with self._discard_stdout:
+            block = self._loop.run(ticks_max, Detail.FRAMES)
         return None if block is None else ReplayedBlock(block, plant.roster, bus)
 
     def step(self, recorded: TickRecord) -> ReplayedTick:
