@@ -27,6 +27,7 @@ from tests.bench import (
     lines,
     lockstep_goals,
     loss,
+    own_code,
     passing_claims,
     path,
     plant,
@@ -82,6 +83,7 @@ GROUPS = {
     "reading": reading.group,
     "commands": commands.times,
     "recorded": recorded_commands.group,
+    "own-code": own_code.group,
     "batches": commands.batches,
     "study": study_cpu.group,
     "claims": passing_claims.group,
@@ -94,6 +96,7 @@ GROUPS = {
 }
 ON_REQUEST = {
     "recorded",
+    "own-code",
     "batches",
     "study",
     "claims",

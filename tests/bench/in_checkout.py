@@ -80,6 +80,17 @@ def _trajectory(name: str, cpu_s: str) -> dict[str, float]:
     return {"trajectory_ticks_per_s": _rate(lambda s: simulated(s).ticks, name, float(cpu_s))}
 
 
+def _hashed_runs(name: str, runs: str) -> dict[str, float]:
+    """Measure whole runs with their trajectory, after one that builds the libraries."""
+    scenario = import_module("decmesh.scenario.load").load(name)
+    simulated = import_module("decmesh.recording.trajectory").simulated
+    crc = zlib.crc32(simulated(scenario).state_sha256.encode())
+    started_s = _children_cpu_s() + time.process_time()
+    for _ in range(int(runs)):
+        simulated(scenario)
+    return {"cpu_s": _children_cpu_s() + time.process_time() - started_s, "outcomes_crc": crc}
+
+
 def _ring(chain: str, ring: str, pairs: str) -> dict[str, float]:
     """Alternate whole runs of two scenarios, so that a change of the host's speed affects both."""
     scenarios = [*map(import_module("decmesh.scenario.load").load, (chain, ring))]
@@ -209,6 +220,7 @@ JOBS = {
     "ticks": _ticks,
     "ring": _ring,
     "trajectory": _trajectory,
+    "hashed-runs": _hashed_runs,
     "recorded-processes": _recorded_processes,
 }
 
