@@ -59,6 +59,8 @@ class StepCompilation(Compilation):
     def _with_fix(self, line: str) -> str:
         if re.search(r"region .* overflowed|will not fit in region", line):
             return f"{line}; the chip's memory is too small, so shrink the largest arrays or code"
+        if re.search(r"fatal error: \S+\.h(pp)?: No such file", line):
+            return f"{line}; if it is your header, add its folder to the board's include_dirs"
         if (undefined := _UNDEFINED.search(line)) is None:
             return line
         symbol = undefined[1]  # The linker prints a C++ function with its parameters.
@@ -66,7 +68,7 @@ class StepCompilation(Compilation):
             return f'{line}; a source must #include "decmesh.h" and define that function'
         has_list = self._function is None or len(self._user_units) > 1
         example = f'source = [{"..., " * has_list}"lib/pid.c"]'
-        line += f"; list the file that defines it in the board's source, e.g. {example}"
+        fix = f"list the file that defines it in the board's source, e.g. {example}"
         if self.has_cxx and "::" not in symbol:
-            line += ', and declare a function that C and C++ share as extern "C"'
-        return line
+            fix += '; if it is listed, declare a function that C and C++ share as extern "C"'
+        return f"{line}; {fix}"

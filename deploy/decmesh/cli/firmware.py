@@ -124,12 +124,14 @@ def firmware(
     if built:
         print_table(_table(built))
     if folder is not None and template is not None:
-        command = f"decmesh run {quote_path(folder / 'robot.toml')}"
-        if template == "serial":
-            joint = "knee" if scenario is None else "JOINT"
-            log(f"Flash the chip, then run: {command} --set board.{joint}.serial.port=PORT")
-        else:
-            log(f"Run it with: {command}")
+        log(_next_step(folder, template, "knee" if scenario is None else "JOINT"))
+
+
+def _next_step(folder: Path, template: str, joint: str) -> str:
+    command = f"decmesh run {quote_path(folder / 'robot.toml')}"
+    if template == "serial":
+        return f"Flash the chip, then run: {command} --set board.{joint}.serial.port=PORT"
+    return f"Run it with: {command}"
 
 
 def _targets(
