@@ -48,7 +48,9 @@ def test_slow_loop_is_not_reported() -> None:
 
 
 def test_thread_ends_with_the_context() -> None:
-    before = threading.active_count()
+    before = set(threading.enumerate())  # Threads of earlier tests may end at any time.
     with Watchdog(lambda: 0, print, timeout_s=TEST_TIMEOUT_S):
-        assert threading.active_count() == before + 1
-    assert threading.active_count() == before
+        (thread,) = (
+            each for each in set(threading.enumerate()) - before if each.name == "watchdog"
+        )
+    assert not thread.is_alive()
