@@ -47,12 +47,15 @@ def needs_repeat(scenario: Scenario) -> bool:
     return has_code and can_follow(scenario)
 
 
-def repeat_numbers(analysis: RunAnalysis, custom: CustomParts = SANDBOXED) -> Numbers:
+def repeat_numbers(
+    analysis: RunAnalysis, custom: CustomParts = SANDBOXED, *, waits: bool = True
+) -> Numbers:
     """Return the `DIFFERENCE` of an in-process run. Call this before its follow-up is read."""
     run = analysis.trajectory
     if not needs_repeat(run.scenario):
         return {}
-    _await_next_second(run)
+    if waits:
+        _await_next_second(run)
     if analysis.follow_up is not None and not analysis.follow_up.differs:
         return {DIFFERENCE: None}
 
@@ -76,10 +79,9 @@ def difference_of(run: JudgedRun) -> Difference | None:
 
 
 def _await_next_second(run: Trajectory) -> None:
-    """Let `srand(time(NULL))` in compiled code get another seed than in the first run."""
-    if any(board.step or board.compiled for board in run.scenario.boards):
-        now_s = time.time()
-        time.sleep(max(floor(now_s - run.wall_s) + 1 + COARSE_CLOCK_LAG_S - now_s, 0.0))
+    """Let a seed such as `time(NULL)` or `int(time.time())` differ from that of the first run."""
+    now_s = time.time()
+    time.sleep(max(floor(now_s - run.wall_s) + 1 + COARSE_CLOCK_LAG_S - now_s, 0.0))
 
 
 class RepeatCase(NamedTuple):
@@ -87,6 +89,8 @@ class RepeatCase(NamedTuple):
 
     scenario: Scenario
     custom: CustomParts = SANDBOXED
+    waits: bool = True
+    """Whether the second run waits for the clock's next second."""
 
     def key(self) -> str:
         """Return the journal key."""
@@ -96,7 +100,7 @@ class RepeatCase(NamedTuple):
 
     def evaluate(self) -> JudgedRun:
         """Run the scenario twice in-process."""
-        measure = partial(repeat_numbers, custom=self.custom)
+        measure = partial(repeat_numbers, custom=self.custom, waits=self.waits)
         return evaluate(self.scenario, Policy(custom=self.custom), measure=measure)
 
     def accepts(self, stored: JudgedRun) -> bool:

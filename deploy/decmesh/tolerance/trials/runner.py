@@ -56,6 +56,8 @@ class PlanRunner:
         `work` counts all runs in ticks. It must expect those of the budget, and is sent the others.
         """
         self._work = work or WorkCount(0)
+        self._may_read_clock = True
+        """Whether the last two runs differed. If not, those of the next finding need no wait."""
         self._subject, self._sweep, self._on_run = subject, sweep, on_run
         self._allowed = frozenset(allowed)
         self._fault_free: dict[Length, TrialResult] = {}
@@ -178,10 +180,13 @@ class PlanRunner:
         """Compare two runs of a plan with custom code. They are no runs of the budget."""
         if not needs_repeat(self._subject.scenario):
             return None
-        runs = self._sweep.run([RepeatCase(self._subject.scenario_of(plan))], lambda *_: None)
+        case = RepeatCase(self._subject.scenario_of(plan), waits=self._may_read_clock)
+        runs = self._sweep.run([case], lambda *_: None)
         if not self._sweep.complete:
             raise StoppedError
-        return difference_of(runs[0])
+        difference = difference_of(runs[0])
+        self._may_read_clock = difference is not None
+        return difference
 
     def expect_extensions(self, count: int) -> None:
         """Add the work of `extend` in advance, so that a bar does not fall back near its end."""

@@ -77,6 +77,11 @@ def test_a_seed_from_whole_seconds_is_found(tmp_path, seed, differs):
     assert (judged.error, difference_of(judged) is not None) == (None, differs)
 
 
+def test_a_python_law_that_reads_whole_seconds_is_found(tmp_path):
+    scenario = load(str(robot(tmp_path, "int(time.time()) % 1000", "run.duration_s = 0.01")))
+    assert difference_of(RepeatCase(scenario).evaluate()) is not None
+
+
 def test_repeatable_code_gets_no_note_and_no_further_run(tmp_path):
     result = decmesh.test(robot(tmp_path, "self.seeded.random()"), out=tmp_path / "out", workers=1)
     assert NOT_REPEATABLE not in str(result)
