@@ -75,7 +75,9 @@ def test_a_script_needs_no_main_guard_and_may_pass_an_importable_class(folder: P
         [sys.executable, "script.py"], capture_output=True, text=True, timeout=120, check=False
     )
     assert done.stdout == "started\nfall x/findings/no-fault.toml\n", done.stderr
-    assert decmesh.Scenario("x/findings/no-fault.toml")["controller"] == "limp:Limp"
+    finding = Path("x/findings/no-fault.toml")
+    assert 'controller = "../../limp:Limp"' in finding.read_text(encoding="utf-8")
+    assert Path(decmesh.Scenario(finding).resolved().rig.sources["limp"]).samefile("limp.py")
 
 
 def test_a_class_that_workers_cannot_import_is_rejected_by_name(folder: Path) -> None:
