@@ -3,8 +3,8 @@
 Results do not depend on the number of processes or on which one ran a task. A task for which no
 fork returned a result is run in this process, so a killed fork only costs time.
 
-Forking requires a single-threaded process, because a fork inherits the locks of other threads but
-not the threads. Otherwise all work is done in this process.
+Forking requires Linux (`can_fork`) and a single-threaded process, because a fork inherits the locks
+of other threads but not the threads. Otherwise all work is done in this process.
 """
 
 import fcntl

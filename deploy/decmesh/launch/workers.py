@@ -19,7 +19,6 @@ from functools import partial
 from itertools import chain, islice
 from multiprocessing import (
     current_process,
-    get_all_start_methods,
     get_context,
     parent_process,
     resource_tracker,
@@ -120,7 +119,7 @@ class LocalPool(Generic[Work, Result]):
 
         Function and tasks must then refer to nothing that the script defines.
 
-        With `may_fork`, the first workers are forks of this process, which need no imports. They
+        With `may_fork`, the first workers are forks if `can_fork`, and need no imports. They
         start on entry and run only the tasks that it accepts; other tasks get a new interpreter.
         `on_note` receives each place at which custom code hangs, as soon as it is known.
         """
@@ -383,11 +382,17 @@ def exit_with_parent() -> None:
 
 
 def can_fork() -> bool:
-    """Return whether this process has one thread, after a short wait for stopping threads."""
+    """Return whether this is Linux and the process has one thread, after a wait for stopping ones.
+
+    On macOS, system libraries such as Accelerate, which NumPy uses, can crash or hang in a fork.
+    Also, only Linux ends a fork and its own forks with their parent (`request_kill`).
+    """
+    if sys.platform != "linux":
+        return False
     until_s = time.monotonic() + THREAD_EXIT_TIMEOUT_S
     while threading.active_count() > 1 and time.monotonic() < until_s:
         time.sleep(THREAD_EXIT_TIMEOUT_S / 50)
-    return threading.active_count() == 1 and "fork" in get_all_start_methods()
+    return threading.active_count() == 1
 
 
 @contextmanager

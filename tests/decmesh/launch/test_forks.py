@@ -7,7 +7,10 @@ from typing import Any
 
 import pytest
 
-pytestmark = pytest.mark.processes
+pytestmark = [
+    pytest.mark.processes,
+    pytest.mark.skipif(sys.platform != "linux", reason="decmesh forks only on Linux"),
+]
 
 MAP_SCRIPT = """
 import json, os, signal, sys, time
@@ -111,7 +114,7 @@ def items(size):
     yield "unfinished"
 
 wait, done = os.pipe()
-processes = 2 if sys.platform == "linux" else 1  # Only Linux kills the fork of a fork.
+processes = 2
 with run_when_idle(lambda: [items(1_000_000) for _ in range(processes)], processes) as take:
     for _ in range(processes):
         os.read(wait, 1)
