@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
+from module_agent.mcu.apple_linker import in_gnu_wording
 from module_agent.mcu.cores import BuildResourceError, McuError
 from module_agent.mcu.initial_values import check_initial_values
 from module_agent.mcu.limits import INCLUDE_CYCLE, MEMORY_BYTES, BuildLimitError, run_limited
@@ -166,7 +167,8 @@ class Compilation(NamedTuple):
         output = result.stderr.decode(errors="replace")
         if result.returncode == 0:
             return output
-        lines = [line for line in output.splitlines() if not _NOT_A_CAUSE.search(line)]
+        messages = in_gnu_wording(output).splitlines()
+        lines = [line for line in messages if not _NOT_A_CAUSE.search(line)]
         failure = f"cannot build for {self.target}"
         if cycle := INCLUDE_CYCLE.search(result.stderr):
             raise CompileError(f"{failure}: {_include_cycle(result.stderr[: cycle.end()])}")
