@@ -32,7 +32,7 @@ class Command(TyperCommand):
         # The name of the subcommand `study SCENARIO` is already its argument.
         pieces = [piece for piece in argument_usage(self) if piece != self.name]
         usage = " ".join([ctx.command_path, *pieces, "[OPTIONS]"])
-        print_help(usage, self.help or "", _parameter_sections(self, ctx))
+        print_help(usage, self.help or "", parameter_sections(self, ctx))
 
 
 class Group(TyperGroup):
@@ -124,7 +124,7 @@ def _number(value: object) -> str:
     return str(value).removesuffix(".0") if isinstance(value, float) else str(value)
 
 
-def _parameter_sections(command: Command, ctx: Any) -> Sections:
+def parameter_sections(command: Command, ctx: Any) -> Sections:
     """Group the parameters. Options that `OPTION_GROUPS` does not list come last."""
     arguments = [parameter for parameter in command.params if is_argument(parameter)]
     options = {p.opts[0]: p for p in command.get_params(ctx) if not is_argument(p)}

@@ -7,7 +7,7 @@ import typer
 
 from decmesh.cli import study_scenario
 from decmesh.cli.control.faults import quantity
-from decmesh.cli.help_layout import Group
+from decmesh.cli.help_layout import Group, parameter_sections, print_help, summary
 from decmesh.cli.options.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
@@ -51,6 +51,18 @@ class StudyCommands(Group):
         """Parse the arguments after `decmesh study`."""
         is_sweep = args and args[0] not in {*self.commands, "-h", "--help"}
         return super().parse_args(ctx, [SWEEP_COMMAND, *args] if is_sweep else args)
+
+    def format_help(self, ctx: Any, formatter: Any) -> None:  # noqa: ARG002 - Typer's call
+        """Print the help of the sweep, which most users want, and list the built-in studies."""
+        sweep: Any = self.commands[SWEEP_COMMAND]
+        studies = [(name, summary(one)) for name, one in self.commands.items() if one is not sweep]
+        sections = parameter_sections(sweep, sweep.context_class(sweep, parent=ctx))
+        print_help(
+            f"{ctx.command_path} {SWEEP_COMMAND} [OPTIONS]",
+            sweep.help,
+            {**sections, "Built-in studies": studies},
+        )
+        print(f"\n{ctx.command_path} NAME --help shows the options of a built-in study.")
 
 
 app = typer.Typer(

@@ -54,6 +54,12 @@ def test_any_scenario_selects_the_help_of_a_sweep() -> None:
     assert "--vary" in output_of("help", "study", "paper")
 
 
+def test_the_help_of_study_has_the_options_of_a_sweep_and_the_built_in_studies() -> None:
+    sweep, _, studies = output_of("help", "study").partition("\n\nBuilt-in studies:\n")
+    assert sweep == output_of("help", "study", "SCENARIO")
+    assert re.findall(r"^  (\w+)", studies, re.MULTILINE) == ["loss", "readings", "posture"]
+
+
 def test_the_main_help_and_a_prompt_fit_80_by_24() -> None:
     lines = CliRunner().invoke(app, ["--help"]).output.splitlines()
     assert len(lines) < 24
