@@ -119,6 +119,24 @@ def test_a_comparison_opens_with_settings_and_measures(browser: Browser) -> None
         assert browser.evaluate(measures) < 800
 
 
+def test_settings_fit_a_laptop_with_default_folder_names(tmp_path: Path) -> None:
+    changes = [(), ("network.neighbour_timeout_ms=10", "election.protocol=event-triggered")]
+    runs = [
+        analyse_recording(
+            recording(run("paper", "run.duration_s=0.1", *overrides)),
+            f"paper-20260101-12000{number}",
+            number,
+        )
+        for number, overrides in enumerate(changes, 1)
+    ]
+    report = tmp_path / "report.html"
+    report.write_text(compose(runs)[0].html(), encoding="utf-8")
+    with Browser(tmp_path / "profile") as laptop:
+        laptop.open(report, 1366, 768)
+        boxes = "[...document.querySelectorAll('#differences .scroll')]"
+        assert laptop.evaluate(f"{boxes}.map(e => e.scrollWidth - e.clientWidth)") == [0, 0]
+
+
 def test_the_verdict_of_one_run_is_on_the_first_screen(
     browser: Browser, page: Path, tmp_path: Path
 ) -> None:
