@@ -1,6 +1,8 @@
 """In-process runs with a custom servo or a Python election rule, against a baseline checkout.
 
 A run includes its set-up, its warm-up ticks and its trajectory.
+
+The baseline of the goals is commit b96ceff, which runs custom code in the Python loop.
 """
 
 from functools import partial

@@ -1,4 +1,7 @@
-"""Wall time and peak memory of whole commands, interleaved with a baseline checkout."""
+"""Wall time and peak memory of whole commands, interleaved with a baseline checkout.
+
+The baseline of the goals is commit 20d8dfe, which has no tick loop in C.
+"""
 
 import re
 import resource

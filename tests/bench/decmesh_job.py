@@ -1,4 +1,7 @@
-"""Multi-process decmesh against bare Zenoh with the same messages and no computation."""
+"""Multi-process decmesh against bare Zenoh with the same messages and no computation.
+
+The baseline of the goals is commit 20d8dfe, which has no tick loop in C.
+"""
 
 import sys
 from collections.abc import Callable, Iterator

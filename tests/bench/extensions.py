@@ -1,4 +1,7 @@
-"""The cost of the evidence that a motion settles: follow-ups by length, and the README's test."""
+"""The cost of the evidence that a motion settles: follow-ups by length, and the README's test.
+
+The baseline of the goals is release 0.6.0.
+"""
 
 import re
 from collections import Counter

@@ -2,6 +2,8 @@
 
 The figures of decmesh come from a run's `summary.json`, and all CPU times from `paced_cpu`. Shares
 refer to all scheduled periods and elections, so whatever a run did not complete counts as failed.
+
+The baseline of the goals is commit b96ceff.
 """
 
 import json

@@ -2,6 +2,8 @@
 
 All run the paper's robot in-process on a CAN-FD bus. `group` steps every tick from Python, and
 `whole_runs` uses the tick loop in C.
+
+The baseline of the goals is commit b96ceff, which runs custom code in the Python loop.
 """
 
 import resource

@@ -1,4 +1,7 @@
-"""The CPU time of studies without a gate, whose runs end before the outcome of a fault is known."""
+"""The CPU time of studies without a gate, whose runs end before the outcome of a fault is known.
+
+The baseline of the goals is release 0.4.0.
+"""
 
 from functools import partial
 

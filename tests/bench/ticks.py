@@ -2,6 +2,8 @@
 
 A run includes its set-up and its warm-up ticks. MuJoCo computes only the body and a PD law: no
 sensors, delays, links or elections.
+
+The baseline of the goals is commit 20d8dfe, which has no tick loop in C.
 """
 
 import time

@@ -1,6 +1,8 @@
 """The CPU time of stress tests, until their first failures and in all, and of `measure consensus`.
 
 A whole test on a free foot or on two legs takes too long, so a seeded sample stands for it.
+
+The baseline of the goals is release 0.4.0.
 """
 
 import resource
