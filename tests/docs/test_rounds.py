@@ -48,6 +48,7 @@ def test_failover_study_gives_the_documented_table(tmp_path: Path) -> None:
     printed = output_of(f"{command_of(title)} --workers 1", tmp_path)
     measured = re.findall(r"(\d+) +1/1", printed)
     assert len(measured) == 16
+    assert "Verdict: INCONCLUSIVE (runs: 16 inconclusive)" in printed
     assert measured == [cell for row in documented_rows(title) for cell in row]
 
 
