@@ -75,7 +75,8 @@ def test_documented_commands_parse(path: Path) -> None:
             is_custom = SWEEP_COMMAND in command.commands and argv[0] not in command.commands
             command = command.commands[SWEEP_COMMAND if is_custom else argv.pop(0)]
         if argv and command is not root:
-            command.make_context(line, argv)
+            # The shared command caches its help option, so give it the names of a real call.
+            command.make_context(line, argv, **root.context_settings)
 
 
 def test_documented_settings_are_valid(tmp_path: Path) -> None:
