@@ -66,6 +66,8 @@ class LinkSchedule(Struct, frozen=True, forbid_unknown_fields=True):
     """The delays that were rounded, and the part of each trace that the run uses."""
     untested: Annotated[tuple[str, ...], ADDED] = ()
     """A warning for each trace whose worst part lies after the run."""
+    advice: Annotated[tuple[str, ...], ADDED] = ()
+    """A line for each log that can hide an outage, or show a false one."""
 
 
 def timed_fault(

@@ -132,6 +132,8 @@ def for_boards(scenario: Scenario) -> Scenario:
     rig = structs.replace(
         scenario.rig, overridden_controllers=(), leg_rules_origin="default", skip_notes=()
     )
+    if rig.link_schedule is not None:
+        rig = structs.replace(rig, link_schedule=structs.replace(rig.link_schedule, advice=()))
     return scenario if rig == scenario.rig else structs.replace(scenario, rig=rig)
 
 

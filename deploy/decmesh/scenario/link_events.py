@@ -66,6 +66,12 @@ def resolve_events(
         for pair in pairs or all_pairs(context.adjacency):
             names.setdefault(pair, {}).update(change.changes if change else {})
     steps, notes, untested = _traces(traces, context)
+    advice = dict.fromkeys(
+        f"trace {replay.name}: {line}"
+        for replay in traces
+        if replay.pairs
+        for line in _read(replay).advice
+    )
     notes += _rounding_notes([*links, *tables], context)
     for step in (step for step in steps if not step.due_tick):
         initial.append(step)
@@ -91,7 +97,7 @@ def resolve_events(
     stacks = any(
         isinstance(action, FaultStart) for action in (*initial, *(action for _, action in actions))
     )
-    schedule = LinkSchedule(tuple(initial), actions, tuple(notes), tuple(untested))
+    schedule = LinkSchedule(tuple(initial), actions, tuple(notes), tuple(untested), tuple(advice))
     return ResolvedEvents(
         link_faults,
         tuple(events),

@@ -12,7 +12,7 @@ from decmesh.scenario.messages.body_notes import body_notes
 from decmesh.scenario.messages.encoder_notes import encoder_notes
 from decmesh.scenario.messages.fault_notes import unchecked_fault_notes, unfinished_fault_notes
 from decmesh.scenario.messages.import_notes import working_folder_notes
-from decmesh.scenario.messages.link_notes import link_notes
+from decmesh.scenario.messages.link_notes import link_notes, trace_advice
 from decmesh.scenario.messages.link_overrides import link_override_notes
 from decmesh.scenario.messages.replaced_lists import (
     Layers,
@@ -87,6 +87,7 @@ def run_notes(scenario: Scenario, settings: Sequence[str], use: Use) -> Iterator
         Topic.EVIDENCE,
         unfinished_fault_notes(scenario),
         scenario.rig.skip_notes,
+        trace_advice(scenario),
         late_overrun_notes(scenario),
         encoder_notes(scenario),
         working_folder_notes(scenario),

@@ -101,6 +101,11 @@ def is_number(cell: str) -> bool:
     return _NUMBER.fullmatch(_plain(cell)) is not None
 
 
+def cell_value(cell: str) -> float | None:
+    """Return the number in a cell, with any mark read as decimal; None for other text."""
+    return float(_plain(cell).replace(",", ".")) if is_number(cell) else None
+
+
 def parse_named_table(
     text: str, keys: Container[str], rows_max: int, *, has_gaps: bool = False
 ) -> NumberTable | None:

@@ -20,7 +20,7 @@ from decmesh.metrics.injected.faults import (
 from decmesh.metrics.injected.history import fault_history
 from decmesh.recording.time_range import EXCERPT
 from decmesh.recording.trajectory import Trajectory
-from decmesh.scenario.messages.link_notes import link_notes
+from decmesh.scenario.messages.link_notes import link_notes, trace_advice
 from decmesh.tabular.column_statistics import matching_spans
 from plant_server.session.record import COMPLETE
 from protocol.robot.event_text import PARTITIONED, EventFormatter, ProblemEvent, describe_sides
@@ -126,6 +126,7 @@ def event_entries(trajectory: Trajectory) -> list[EventEntry]:
     formatter = EventFormatter.from_scenario(trajectory.scenario)
     traces = fault_history(trajectory).links.traces
     texts = *formatter.initial_faults(), *link_notes(trajectory.scenario)
+    texts += tuple(trace_advice(trajectory.scenario))
     entries = [EventEntry(0, text) for text in texts]
     entries += [
         EventEntry(tick, formatter.event(event), isinstance(event, ProblemEvent))

@@ -11,6 +11,12 @@ from protocol.robot.scenario import Scenario
 SHORTER_BURSTS = "each change of a trace ends a loss burst on its links, so bursts are shorter"
 
 
+def trace_advice(scenario: Scenario) -> Iterator[str]:
+    """Yield a line for each log that should be recorded with another command."""
+    if (schedule := scenario.rig.link_schedule) is not None:
+        yield from map(one_line, schedule.advice)
+
+
 def link_notes(scenario: Scenario) -> Iterator[str]:
     """Yield each difference between the links as they were given and as they are simulated."""
     if (schedule := scenario.rig.link_schedule) is None:

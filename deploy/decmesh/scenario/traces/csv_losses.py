@@ -7,7 +7,7 @@ from itertools import pairwise
 from decmesh.scenario.traces.gaps import LONG_INTERVALS
 from decmesh.scenario.traces.requests import SEQUENCE_NUMBERS
 from decmesh.scenario.traces.samples import Sample, median_low
-from decmesh.tabular.number_table import NumberTable, is_number
+from decmesh.tabular.number_table import NumberTable, cell_value, is_number
 from decmesh.tabular.table_rows import column_key
 from protocol.counts import counted
 
@@ -113,7 +113,8 @@ def _has_failed(key: str, cell: str) -> bool | None:
 
 
 def _is_positive(cell: str) -> bool:
-    return is_number(cell) and not cell.startswith("-") and bool(cell.strip("0.,"))
+    value = cell_value(cell)
+    return value is not None and value >= 0.0 and cell[0] != "-" and bool(cell.strip("0.,"))
 
 
 def _is_nonzero_decimal(cell: str) -> bool:

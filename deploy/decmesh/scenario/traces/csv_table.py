@@ -11,21 +11,23 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import NamedTuple
 
+from decmesh.scenario.traces.advice import IN_ENGLISH
 from decmesh.scenario.traces.csv_losses import failed_rows, several_hosts, with_missing_numbers
 from decmesh.scenario.traces.gaps import gap_notes, with_missing_rows
 from decmesh.scenario.traces.samples import SAMPLES_MAX, Sample, Trace, repeating
-from decmesh.tabular.number_table import NumberTable, is_number, parse_named_table
+from decmesh.tabular.number_table import NumberTable, cell_value, is_number, parse_named_table
 from decmesh.tabular.table_rows import TableError, TableRow, column_key, leading, lines_of
 
 UNITS_S = {"s": 1.0, "sec": 1.0, "seconds": 1.0, "ms": 1e-3, "msec": 1e-3, "ns": 1e-9}
 UNITS_S |= dict.fromkeys(("us", "usec", "µs", "μs"), 1e-6)
 ROUND_TRIPS = ("rtt", "round_trip", "ping")
-NO_REPLY = frozenset({"", "nan", "na", "n/a", "#n/a", "null", "none", "timeout", "lost", "-", "-1"})
+NO_REPLY = frozenset({"", "nan", "na", "n/a", "#n/a", "null", "none", "timeout", "lost", "-"})
 FLAGS = {"": "0", "false": "0", "no": "0", "true": "1", "yes": "1"}
 UNIX_TIME_S_MIN = 1e9
 TIME_S_MAX = 1e9
 _LOSS = re.compile("loss|lost|drop")
-_MINUS_ONE = re.compile(r"-1[.,]0*")
+_ADDRESS = re.compile(r"\(\d{1,3}(?:\.\d{1,3}){3}\)|\d\(\d+\)")
+"""As in the header of ping, in any language."""
 _ROUND_TRIP = re.compile("rtt|round_?trip|ping")
 _PERCENT = re.compile("%|percent|pct", re.IGNORECASE)
 
@@ -93,6 +95,8 @@ def _unknown_header(text: str, choice: DelayColumn) -> TableError:
     expected = "the output of ping, fping or z_ping, or CSV with a header like time_s,delay_ms"
     if not lines:
         return TableError(f"the file is empty; expected {expected}")
+    if any(_ADDRESS.search(line.text[:200]) for line in lines):
+        expected += IN_ENGLISH
     timed = (
         line for line in lines if TIMES.keys() & map(column_key, re.split("[,;|\t]", line.text))
     )
@@ -168,8 +172,9 @@ def _delays_ms(
     name, key = table.names[column], column_key(table.names[column])
     cells = [row.cell(column) for row in table.rows]
     for row, cell in enumerate(cells):
-        is_invalid = row in failed and (cell.startswith("-") or not is_number(cell))
-        if is_invalid or cell.lower() in NO_REPLY or _MINUS_ONE.fullmatch(cell):
+        value = cell_value(cell)
+        is_invalid = row in failed and (value is None or value < 0.0 or cell.startswith("-"))
+        if is_invalid or cell.lower() in NO_REPLY or value == -1.0:
             cells[row] = ""
     values = _numbers(table, column, [cell or "0" for cell in cells])
     unit_s = UNITS_S.get(choice.unit or key.rpartition("_")[2]) or DELAYS.get(key)

@@ -5,15 +5,19 @@
 192.0.2.2 : xmt/rcv/%loss = 3/2/33%, min/avg/max = 0.054/0.111/0.168
 
 With `-q -C`, it prints only one row of round trips: `192.0.2.2 : 0.168 0.054 -`.
+
+A request that cannot be sent has no line, so only the summary shows an outage at the end. A reply
+after the timeout is discarded, and without `-t`, the timeout is the period.
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
+from decmesh.scenario.traces.advice import COMMANDS, NO_SUMMARY
 from decmesh.scenario.traces.ping_log import LINE_LENGTH_MAX, line_error, summary_notes
-from decmesh.scenario.traces.requests import Requests, request_trace
-from decmesh.scenario.traces.samples import Trace
+from decmesh.scenario.traces.requests import Requests, interpolated, request_trace
+from decmesh.scenario.traces.samples import SAMPLES_MAX, Trace, median_low
 from decmesh.scenario.traces.timestamps import NUMBER, parse_number, split_timestamp
 from decmesh.tabular.table_rows import TableError, TextLine, leading
 
@@ -22,8 +26,17 @@ _REQUEST = re.compile(rf"{_HOST} \[(\d{{1,9}})\], (?:\d+ bytes, ({NUMBER}) ms|ti
 _SUMMARY = re.compile(rf"{_HOST} xmt/rcv/%\w+ = (\d{{1,9}})/(\d{{1,9}})/")
 _ROW = re.compile(rf"{_HOST}((?: +(?:{NUMBER}|-))++)")
 _COMMAND = re.compile(r"(?:^|[ /])fping6? ")
-_PERIOD = re.compile(rf" (?:-[a-zA-Z]*p ?|--period[= ])({NUMBER})(?!\S)")
+_OPTIONS = {
+    name: re.compile(rf" (?:-[a-zA-Z]*{name[0]} ?|--{name}[= ])({NUMBER})(?!\S)")
+    for name in ("period", "interval", "timeout")
+}
 _DAMAGED = re.compile(r" : \[")
+DEFAULT_INTERVAL_S = 0.01
+"""fping sends at most one request per interval (`-i`), whatever the period (`-p`) is."""
+SHORT_TIMEOUT_S, LONG_TIMEOUT_S = 0.09, 0.45
+"""Just below 100 and 500 ms, because a timeout is estimated from timestamps."""
+SPACING_MS_MIN = 1.0
+STAMP_ERROR_S = 0.1
 
 
 @dataclass
@@ -35,7 +48,11 @@ class _Log:
     round_trips_ms: dict[int, float] = field(default_factory=dict)
     sent_s: dict[int, float] = field(default_factory=dict)
     totals: tuple[int, int] | None = None
-    interval_s: float | None = None
+    has_row: bool = False
+    duplicates: int = 0
+    options_s: dict[str, float] = field(default_factory=dict)
+    """The times on the command line, if the log starts with it."""
+    timed_out_s: dict[int, float] = field(default_factory=dict)
     last_failure_s: float | None = None
 
     def add(self, line: TextLine) -> None:
@@ -43,30 +60,82 @@ class _Log:
         time_s, text = split_timestamp(line.text, previous_s)
         if request := _REQUEST.match(text):
             self._add_host(request[1])
-            index = int(request[2])
-            self.count = max(self.count, index + 1)
-            if index in self.round_trips_ms and request[3]:
-                raise line_error(line, "repeats a request; keep one run of fping per file")
-            if not request[3]:
-                self.last_failure_s = time_s  # Requests that are still open at the end are omitted.
-            else:
-                self.round_trips_ms[index] = parse_number(request[3])
-                if time_s is not None:
-                    self.sent_s[index] = time_s - parse_number(request[3]) / 1e3
+            self._add_request(line, request, time_s)
         elif summary := _SUMMARY.match(text):
             self._add_host(summary[1])
             self.totals = int(summary[2]), int(summary[3])
         elif row := _ROW.fullmatch(text):
             self._add_host(row[1])
-            cells = row[2].split()
+            cells, self.has_row = row[2].split(), True
             self.count = max(self.count, len(cells))
             self.round_trips_ms |= {
                 i: parse_number(cell) for i, cell in enumerate(cells) if cell != "-"
             }
         elif _DAMAGED.search(text):
             raise line_error(line, "has no valid round-trip time; correct or remove the line")
-        elif _COMMAND.search(text) and (period := _PERIOD.search(text[:LINE_LENGTH_MAX])):
-            self.interval_s = parse_number(period[1]) / 1e3
+        elif _COMMAND.search(text):
+            for name, pattern in _OPTIONS.items():
+                if option := pattern.search(text[:LINE_LENGTH_MAX]):
+                    self.options_s[name] = parse_number(option[1]) / 1e3
+
+    @property
+    def interval_s(self) -> float | None:
+        """The time between requests, if the command line gives it."""
+        if "period" not in self.options_s:
+            return None
+        return max(self.options_s["period"], self.options_s.get("interval", DEFAULT_INTERVAL_S))
+
+    def counts(self) -> tuple[int, int] | None:
+        """Return the summary's requests and replies, without the duplicates that -l counts."""
+        if not self.totals or not self.duplicates:
+            return self.totals
+        transmitted, received = (total - self.duplicates for total in self.totals)
+        return max(transmitted, self.count), received
+
+    def doubts(self) -> Iterator[str]:
+        """Yield each reason why the log can hide an outage, or show a false one."""
+        if not (self.totals or self.has_row):
+            yield f"{NO_SUMMARY} (fping prints it on standard error)"
+        if len(self.round_trips_ms) == self.count:
+            return
+        slowest_s = max(self.round_trips_ms.values()) / 1e3
+        if (timeout_s := self._timeout_s()) is None:
+            if not self.sent_s:
+                yield "a loss may be a reply after fping's timeout, which is one period without -t"
+        elif timeout_s < max(SHORT_TIMEOUT_S, min(2 * slowest_s, LONG_TIMEOUT_S)):
+            yield f"a loss may be a reply after fping's timeout of about {1e3 * timeout_s:.0f} ms"
+
+    def _timeout_s(self) -> float | None:
+        if "timeout" in self.options_s:
+            return self.options_s["timeout"]
+        if self.timed_out_s and len(self.sent_s) > 1:
+            sent_s = interpolated(self.sent_s, range(self.count))
+            return max(median_low([at_s - sent_s[i] for i, at_s in self.timed_out_s.items()]), 0.0)
+        return self.options_s.get("period")
+
+    def _add_request(self, line: TextLine, request: re.Match[str], time_s: float | None) -> None:
+        index = int(request[2])
+        self.count = max(self.count, index + 1)
+        if not request[3]:
+            self.last_failure_s = time_s  # Requests that are still open at the end are omitted.
+            if time_s is not None:
+                self.timed_out_s[index] = time_s
+        elif index in self.round_trips_ms:
+            if not self._is_duplicate(index, parse_number(request[3]), time_s):
+                raise line_error(line, "repeats a request; keep one run of fping per file")
+            self.duplicates += 1
+        else:
+            self.round_trips_ms[index] = parse_number(request[3])
+            if time_s is not None:
+                self.sent_s[index] = time_s - parse_number(request[3]) / 1e3
+
+    def _is_duplicate(self, index: int, round_trip_ms: float, time_s: float | None) -> bool:
+        """Distinguish a second reply from a second run: it answers the same request, but later."""
+        if round_trip_ms < self.round_trips_ms[index]:
+            return False
+        if time_s is not None and index in self.sent_s:
+            return abs(time_s - round_trip_ms / 1e3 - self.sent_s[index]) <= STAMP_ERROR_S
+        return self.count - 1 - index <= 1 + round_trip_ms / SPACING_MS_MIN
 
     def _add_host(self, host: str) -> None:
         self.hosts[host] = None
@@ -91,8 +160,10 @@ def parse_fping_log(lines: Sequence[TextLine]) -> Trace:
     for line in lines:
         log.add(line)
     if not (replies := log.round_trips_ms):
-        raise TableError("the log has no reply; run fping -D -l on a host that answers, without -q")
-    notes = list(summary_notes(*log.totals, log.count, len(replies))) if log.totals else []
-    numbers = range(max(log.count, log.totals[0] if log.totals else 0))
+        raise TableError(f"the log has no reply; for a host that answers, run {COMMANDS['fping']}")
+    counts = log.counts()
+    notes = list(summary_notes(*counts, log.count, len(replies))) if counts else []
+    numbers = range(max(log.count, counts[0] if counts else 0))
     timing = log.sent_s, log.interval_s, None, log.last_failure_s
-    return request_trace(Requests("fping", numbers, replies, *timing), notes)
+    doubts = list(log.doubts()) if log.count <= SAMPLES_MAX else []  # Else it is rejected.
+    return request_trace(Requests("fping", numbers, replies, *timing), notes, doubts)

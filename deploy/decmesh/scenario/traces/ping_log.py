@@ -1,4 +1,4 @@
-"""Read the output of `ping` from iputils, BusyBox, macOS and BSD, in any language.
+"""Read the output of `ping` from iputils, BusyBox, macOS and BSD, in most languages.
 
 Each request is one sample. Its delay is half the round trip of its first reply, and it is lost if
 it has none. Header, summary and send errors reveal the losses before the first reply and after the
@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
+from decmesh.scenario.traces.advice import IN_ENGLISH, NO_SUMMARY
 from decmesh.scenario.traces.requests import SEQUENCE_NUMBERS, Requests, request_trace
 from decmesh.scenario.traces.samples import SAMPLES_MAX, Trace
 from decmesh.scenario.traces.timestamps import NUMBER, parse_number, split_timestamp
@@ -29,6 +30,7 @@ _ELAPSED = re.compile(rf"(\d{{1,12}}){_MS}")
 _INTERVAL_OPTION = re.compile(rf"\bping6? (?:.* )?-[46DOn]*i ?({NUMBER}|\.\d{{1,9}})(?!\S)")
 _SEND_ERROR = re.compile(r"\bping6?: (?:sendmsg|sendto|[Ll]ocal error)\b")
 _NO_ROUTE = re.compile(r"^ping6?: connect: ")
+_ENGLISH = re.compile("bytes from|Reply from|Request time|Unreachable|packets transmitted")
 _DAMAGED = re.compile("BAD CHECKSUM|truncated")
 _DIAGNOSTIC = re.compile(
     r"ping6?:|\bFrom |bytes from [^=]+: [A-Z]|Vr HL|wrong |Warning|Request timeout|\d/\d+ \w+,"
@@ -41,6 +43,8 @@ _DIAGNOSTIC = re.compile(
 class _Log:
     """The facts in the lines so far. Sequence numbers continue where they wrap in the file."""
 
+    language_fix: str = ""
+    """The end of each message that a translation can cause."""
     first: int | None = None
     """The first sequence number, if there is a header."""
     latest: int | None = None
@@ -62,7 +66,8 @@ class _Log:
         time_s, text = split_timestamp(line.text[:LINE_LENGTH_MAX], previous_s)
         if sequence := _SEQUENCE.search(text):
             if self.unknown:
-                raise line_error(self.unknown, "is not output of ping; correct or remove the line")
+                problem = "is not output of ping; correct or remove the line"
+                raise line_error(self.unknown, problem + self.language_fix)
             self._add_request(line._replace(text=text), int(sequence[1]), time_s)
         elif _SEND_ERROR.search(text):
             self.send_errors[len(self.round_trips_ms)] += 1
@@ -71,7 +76,8 @@ class _Log:
                 raise line_error(line, "starts a second ping; keep one per file")
             self.first = 0 if _COUNTS_FROM_ZERO.search(text) else 1
         elif _HOP_LIMIT.search(text):
-            raise line_error(line, "has no sequence number; use ping on Linux or macOS, or CSV")
+            problem = "has no sequence number; use ping on Linux or macOS, or CSV"
+            raise line_error(line, problem + self.language_fix)
         elif not self.requests:
             if option := _INTERVAL_OPTION.search(text):
                 self.interval_s = parse_number(option[1])
@@ -113,7 +119,8 @@ class _Log:
             return
         if not (round_trip := _ROUND_TRIP.search(line.text)):
             if _HOP_LIMIT.search(line.text) or "time=" in line.text:
-                raise line_error(line, "has no valid round-trip time; expected e.g. time=1.5 ms")
+                problem = "has no valid round-trip time; expected e.g. time=1.5 ms"
+                raise line_error(line, problem + self.language_fix)
             self.last_failure_s = time_s
         elif number not in self.round_trips_ms:
             self.round_trips_ms[number] = parse_number(round_trip[1])
@@ -122,9 +129,8 @@ class _Log:
         elif number != previous and not line.text.endswith(
             (")", "\uff09")
         ):  # (DUP!) is translated.
-            raise line_error(
-                line, "repeats a sequence number without (DUP!); keep one ping per file"
-            )
+            problem = "repeats a sequence number without (DUP!); keep one ping per file"
+            raise line_error(line, problem + self.language_fix)
 
 
 def is_ping_log(lines: Sequence[TextLine]) -> bool:
@@ -138,11 +144,13 @@ def parse_ping_log(lines: Sequence[TextLine]) -> Trace:
     """Convert the lines of one ping. Raises `TableError`."""
     if sum("ttl=" in line.text for line in lines) > SAMPLES_MAX:
         raise TableError(f"the replies exceed the limit of {SAMPLES_MAX:,}; shorten the file")
-    log, notes = _Log(), list[str]()
+    is_english = any(_ENGLISH.search(line.text) and line.text.isascii() for line in lines)
+    log, notes, doubts = _Log("" if is_english else IN_ENGLISH), list[str](), list[str]()
     for line in lines:
         log.add(line)
     if not log.round_trips_ms:
-        raise TableError("the log has no reply; ping a host that answers, without -q or -f")
+        problem = "the log has no reply; ping a host that answers, without -q or -f"
+        raise TableError(problem + log.language_fix)
     numbers, interval_s, elapsed_s = log.numbers(), log.interval_s, log.elapsed_s
     if log.transmitted and log.is_whole:
         notes += summary_notes(log.transmitted, log.received, len(numbers), len(log.round_trips_ms))
@@ -152,10 +160,10 @@ def parse_ping_log(lines: Sequence[TextLine]) -> Trace:
             " and no header, so it is replayed from its first request"
         )
     elif log.first is not None:
-        notes.append(
-            "the log has no summary, so an outage at its end would not show; end ping with Ctrl-C,"
-            " -w or -c"
-        )
+        fix = log.language_fix if log.unknown else ""
+        notes.append(f"{NO_SUMMARY}; end ping with Ctrl-C, -w or -c{fix}")
+    else:
+        doubts.append(NO_SUMMARY + (log.language_fix if log.unknown else ""))
     if elapsed_s and len(numbers) != log.transmitted:  # The total time is that of other requests.
         interval_s, elapsed_s = elapsed_s / (log.transmitted - 1), None
     if (errors := log.send_errors.total()) > (lost := len(numbers) - len(log.round_trips_ms)):
@@ -164,7 +172,7 @@ def parse_ping_log(lines: Sequence[TextLine]) -> Trace:
             " the latter count as losses"
         )
     timing = log.sent_s, interval_s, elapsed_s, log.last_failure_s
-    return request_trace(Requests("ping", numbers, log.round_trips_ms, *timing), notes)
+    return request_trace(Requests("ping", numbers, log.round_trips_ms, *timing), notes, doubts)
 
 
 def summary_notes(transmitted: int, received: int, requests: int, replies: int) -> Iterator[str]:

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from itertools import groupby, pairwise
 from math import ceil
 
+from decmesh.scenario.traces.advice import recording_advice
 from decmesh.scenario.traces.gaps import INTERVALS_MIN, LONG_INTERVALS
 from decmesh.scenario.traces.samples import SAMPLES_MAX, Sample, Trace, median_low, repeating
 from decmesh.tabular.table_rows import TableError
@@ -56,27 +57,39 @@ class Requests:
         return number not in self.round_trips_ms or self.round_trips_ms[number] > limit_ms
 
 
-def request_trace(requests: Requests, notes: list[str]) -> Trace:
+def request_trace(requests: Requests, notes: list[str], doubts: list[str]) -> Trace:
     """Return a sample for each request, and one for each stall. Raises `TableError`."""
     numbers, replies = requests.numbers, requests.round_trips_ms
     if len(numbers) > SAMPLES_MAX:
         raise TableError(
             f"{len(numbers):,} requests exceed the limit of {SAMPLES_MAX:,}; shorten the file"
         )
-    times = _stamped_times if len(requests.sent_s) > 1 else _estimated_times
-    times_s, stalls_s = times(requests, notes)
+    if len(requests.sent_s) > 1:
+        times_s, stalls_s = _stamped_times(requests, notes)
+    else:
+        times_s, stalls_s = _estimated_times(requests, notes, doubts)
+    if requests.program == "ping" and _ends_in_flight(requests, times_s):
+        doubts.append("ping may have ended before its last replies arrived, which count as lost")
     samples = [
         Sample(time_s - times_s[0], replies.get(number, 0.0) / 2, float(number not in replies))
         for number, time_s in zip(numbers, times_s, strict=True)
     ]
     samples += (Sample(time_s - times_s[0], 0.0, 1.0) for time_s in stalls_s)
-    return repeating(sorted(samples, key=lambda sample: sample.time_s), notes)
+    trace = repeating(sorted(samples, key=lambda sample: sample.time_s), notes)
+    return trace._replace(advice=recording_advice(doubts, requests.program))
+
+
+def _ends_in_flight(requests: Requests, times_s: list[float]) -> bool:
+    """Return whether the losses at the end are too recent for a reply, as after Ctrl-C or -w."""
+    last = max(requests.round_trips_ms)
+    lost_s = times_s[-1] - times_s[last - requests.numbers.start]
+    return 0.0 < lost_s <= LATE_FACTOR * requests.round_trips_ms[last] / 1e3
 
 
 def _stamped_times(requests: Requests, notes: list[str]) -> tuple[list[float], list[float]]:
     """Return the time of each request, and those of further samples without a link."""
     sent_s, numbers = requests.sent_s, requests.numbers
-    times_s = _interpolated(sent_s, numbers)
+    times_s = interpolated(sent_s, numbers)
     steps_s = [(sent_s[b] - sent_s[a]) / (b - a) for a, b in pairwise(sorted(sent_s))]
     if (interval_s := median_low(steps_s)) <= 0.0:
         return times_s, []
@@ -140,7 +153,7 @@ def _extend_ends(
     return [times_s[-1] + excess_s] if at_end or not at_start else []
 
 
-def _interpolated(sent_s: dict[int, float], numbers: range) -> list[float]:
+def interpolated(sent_s: dict[int, float], numbers: range) -> list[float]:
     """Return the time of each request, given those of the answered ones."""
     known, times_s = sorted(sent_s), list[float]()
     for number in numbers:
@@ -157,7 +170,9 @@ def _interpolated(sent_s: dict[int, float], numbers: range) -> list[float]:
     return times_s
 
 
-def _estimated_times(requests: Requests, notes: list[str]) -> tuple[list[float], list[float]]:
+def _estimated_times(
+    requests: Requests, notes: list[str], doubts: list[str]
+) -> tuple[list[float], list[float]]:
     """Return the same as `_stamped_times`, for a log without timestamps."""
     count, program = len(requests.numbers), requests.program
     if not requests.elapsed_s or count == 1:
@@ -165,14 +180,18 @@ def _estimated_times(requests: Requests, notes: list[str]) -> tuple[list[float],
             example = "fping -p 10" if program == "fping" else "ping -i 0.01"
             notes.append(
                 f"the log has no times, so {program}'s default interval of 1 s applies; for"
-                f" another, add a first line such as: {example}"
+                f" another, add a first line such as: {example}, or record with {program} -D"
             )
+        else:
+            doubts.append(_assumed_interval(requests.interval_s))
         interval_s = requests.interval_s or 1.0
         if program == "ping" and interval_s < 1.0 and _longest_wait(requests, interval_s):
             notes.append(_UNCERTAIN)
         return [index * interval_s for index in range(count)], []
     mean_s = requests.elapsed_s / (count - 1)
     outage, extra_s = _stall(requests, mean_s)
+    usual_s = mean_s - extra_s / (count - 1)
+    doubts.append(_assumed_interval(usual_s))
     if not extra_s:
         if outage and mean_s < 1.0:
             notes.append(_UNCERTAIN)
@@ -182,7 +201,6 @@ def _estimated_times(requests: Requests, notes: list[str]) -> tuple[list[float],
                 " ping may have stalled in an outage that the log omits; record with ping -D"
             )
         return [index * mean_s for index in range(count)], []
-    usual_s = mean_s - extra_s / (count - 1)
     notes.append(
         "the log has no timestamps, and ping stalls during an outage, so the longest one is taken"
         f" to last {len(outage) * usual_s + extra_s:.4g} s, the most that the summary's time"
@@ -191,6 +209,12 @@ def _estimated_times(requests: Requests, notes: list[str]) -> tuple[list[float],
     times_s = [index * usual_s + extra_s * (index > outage.start) for index in range(count)]
     is_last = outage.start == count - 1
     return times_s, [times_s[-1] + usual_s, times_s[-1] + extra_s] if is_last else []
+
+
+def _assumed_interval(interval_s: float) -> str:
+    return (
+        f"without timestamps, the interval between requests is taken as {1e3 * interval_s:.4g} ms"
+    )
 
 
 def _stall(requests: Requests, mean_s: float) -> tuple[range, float]:
