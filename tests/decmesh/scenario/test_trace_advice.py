@@ -118,7 +118,21 @@ def test_each_timeout_of_z_ping_is_an_outage_of_a_second():
 
 
 @pytest.mark.parametrize(
-    "cell", ["-1", "-1.", "-1,00", "-01", "-1e0", "-1.000E+00", "-10e-1", "\u22121", "\u20131.0"]
+    "cell",
+    [
+        "-1",
+        "-1.",
+        "(1.00)",
+        "1-",
+        "-1 ms",
+        "-1,00",
+        "-01",
+        "-1e0",
+        "-1.000E+00",
+        "-10e-1",
+        "\u22121",
+        "\u20131.0",
+    ],
 )
 def test_minus_one_is_a_loss_in_any_spelling(cell):
     trace = read(f"time_s;rtt_ms\n0;2\n1;{cell}\n2;2\n")

@@ -26,6 +26,8 @@ FLAGS = {"": "0", "false": "0", "no": "0", "true": "1", "yes": "1"}
 UNIX_TIME_S_MIN = 1e9
 TIME_S_MAX = 1e9
 _LOSS = re.compile("loss|lost|drop")
+_MINUS_ONE = re.compile(r"\(1(?:[.,]0*)?\)|1(?:[.,]0*)?-|[-\u2212]1(?:[.,]0*)? ?[mun\u00b5]?s")
+"""The spellings that are not plain numbers: (1), 1- and -1 ms."""
 _ADDRESS = re.compile(r"\(\d{1,3}(?:\.\d{1,3}){3}\)|\d\(\d+\)")
 """As in the header of ping, in any language."""
 _ROUND_TRIP = re.compile("rtt|round_?trip|ping")
@@ -174,7 +176,7 @@ def _delays_ms(
     for row, cell in enumerate(cells):
         value = cell_value(cell)
         is_invalid = row in failed and (value is None or value < 0.0 or cell.startswith("-"))
-        if is_invalid or cell.lower() in NO_REPLY or value == -1.0:
+        if is_invalid or cell.lower() in NO_REPLY or value == -1.0 or _MINUS_ONE.fullmatch(cell):
             cells[row] = ""
     values = _numbers(table, column, [cell or "0" for cell in cells])
     unit_s = UNITS_S.get(choice.unit or key.rpartition("_")[2]) or DELAYS.get(key)
