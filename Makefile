@@ -12,8 +12,10 @@
 # make site         build the manual into build/site; fails on a broken link
 # make lock         update the lock files (needs uv)
 # make clean        delete .venv, build output and runs/
+#
+# PYTHON=/path/to/python selects the interpreter for a new .venv. The default is python3 or, if
+# that is unsuitable, a python3.x on the PATH.
 
-PYTHON ?= python3
 BIN := .venv/bin
 CORES := $(shell getconf _NPROCESSORS_ONLN)
 # Work stealing keeps adjacent tests, which share cached runs, on one worker.
@@ -22,7 +24,7 @@ PYTEST := $(BIN)/pytest --dist worksteal -n $(CORES) $(TEST_OPTIONS)
 INSTALL := $(BIN)/pip install --quiet --disable-pip-version-check --no-compile
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: board firmware run paper check test test-slow bench docs digest site lint lock clean libraries extensions
+.PHONY: board firmware run paper check test test-slow bench docs digest site lint lock clean libraries extensions check-venv
 
 run: .venv/run
 	$(BIN)/decmesh run tour --report
@@ -109,8 +111,44 @@ site: .venv/site
 	PYTHONPATH=.:deploy $(BIN)/python -m sphinx --quiet --fail-on-warning -c deploy/site -d build/doctrees . build/site
 	@echo "open build/site/index.html"
 
-.venv/bin/python:
-	$(PYTHON) -m venv .venv
+# These recipes must work with the make 3.81 and sh of macOS, and the probes with any Python.
+NEW_ENOUGH := -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null
+HAS_VENV := -c 'import ensurepip, venv' 2>/dev/null
+VERSION_OF := -c 'import sys; print("%d.%d" % sys.version_info[:2])' 2>/dev/null
+IDENTITY_OF := -c 'import os, sys; print(os.path.realpath(sys.base_prefix), sys.version)' 2>/dev/null
+# Oldest first, because the newest Python is the last to get wheels.
+CANDIDATES := python3 $(addprefix python3.,11 12 13 14 15 16 17 18 19)
+FAIL := fail() { echo "$$1" >&2; exit 1; }
+
+# An existing .venv can hold the user's own packages, so it is reported and never deleted.
+check-venv:
+	@$(FAIL); set -- $(PYTHON); \
+	[ -e $(BIN)/python ] || [ -L $(BIN)/python ] || exit 0; \
+	fix="delete it with 'rm -rf .venv' and run make again"; \
+	version=$$($(BIN)/python $(VERSION_OF)) || fail "the Python of .venv does not start; $$fix"; \
+	$(BIN)/python $(NEW_ENOUGH) || fail ".venv has Python $$version, but decmesh needs 3.11 or newer; $$fix"; \
+	[ -e $(BIN)/pip ] || [ -e .venv/run ] || fail ".venv has no pip; $$fix"; \
+	[ $$# = 0 ] || [ "$$("$$@" $(IDENTITY_OF))" = "$$($(BIN)/python $(IDENTITY_OF))" ] || \
+	  echo "PYTHON=$$* is not used, because .venv exists with another Python ($$version); to switch, $$fix" >&2
+
+# If no candidate is suitable, one that lacks only the venv module gives the most useful error.
+.venv/bin/python: | check-venv
+	@$(FAIL); set -- $(PYTHON); \
+	if [ $$# = 0 ]; then \
+	  for python in $(CANDIDATES); do \
+	    $$python $(NEW_ENOUGH) || continue; \
+	    if $$python $(HAS_VENV); then set -- $$python; break; fi; \
+	    [ $$# != 0 ] || set -- $$python; \
+	  done; \
+	  [ $$# != 0 ] || set -- python3; \
+	fi; \
+	need="decmesh needs Python 3.11 or newer; install it and run make again with PYTHON=/path/to/python"; \
+	version=$$("$$@" $(VERSION_OF)) || fail "cannot run $$*: $$need"; \
+	"$$@" $(NEW_ENOUGH) || fail "$$* is Python $$version, but $$need"; \
+	"$$@" $(HAS_VENV) || \
+	  fail "$$* lacks the module venv or ensurepip; on Debian or Ubuntu, run 'sudo apt install python$$version-venv'"; \
+	echo "creating .venv with $$* (Python $$version)"; \
+	"$$@" -m venv .venv
 
 .venv/run: .venv/bin/python requirements.lock pyproject.toml $(wildcard module_agent/c/*.[ch] module_agent/mcu/c/*.[ch] plant_server/body/c/*.[ch] plant_server/native/c/*.[ch] protocol/*/*.[ch])
 	@echo "installing the libraries and compiling the C extensions"

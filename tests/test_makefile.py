@@ -1,0 +1,102 @@
+"""The Makefile selects a suitable Python, or reports the problem and its fix."""
+
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from tests.docs.documents import ROOT
+
+MAKE = shutil.which("make")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(MAKE is None, reason="make is not installed")]
+
+PYTHON = """#!/bin/sh
+if [ "$1" = -m ]; then mkdir -p .venv/bin && ln -s "$0" .venv/bin/python && : > .venv/bin/pip
+else exec "{real}" -S -c "import sys; sys.version_info = 3, {minor}; sys.version = '3.{minor}'
+sys.modules.update(venv=sys, ensurepip={ensurepip}); $2"
+fi
+"""
+"""A stand-in that runs the probes as another version, and links a new .venv to itself."""
+
+
+@pytest.fixture
+def clone(tmp_path):
+    shutil.copy(ROOT / "Makefile", tmp_path)
+    (tmp_path / "bin").mkdir()
+    for program in ("mkdir", "ln", "getconf", "find", "uname"):
+        (tmp_path / "bin" / program).symlink_to(shutil.which(program))
+    return tmp_path
+
+
+def add_python(path, minor, *, ensurepip=True):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    module = "sys" if ensurepip else None
+    path.write_text(PYTHON.format(real=sys.executable, minor=minor, ensurepip=module))
+    path.chmod(0o755)
+
+
+def make(clone, *variables):
+    process = subprocess.run(
+        [MAKE, ".venv/bin/python", *variables],
+        cwd=clone,
+        env={"PATH": str(clone / "bin")},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    return process.returncode, process.stdout + process.stderr
+
+
+@pytest.mark.parametrize(
+    ("minor", "ensurepip", "chosen"),
+    [(11, True, "python3"), (9, True, "python3.12"), (11, False, "python3.12")],
+)
+def test_an_unsuitable_python3_is_skipped(clone, minor, ensurepip, chosen):
+    add_python(clone / "bin/python3", minor, ensurepip=ensurepip)
+    add_python(clone / "bin/python3.12", 12)
+    code, output = make(clone)
+    assert code == 0
+    assert f"creating .venv with {chosen} (" in output
+    assert (clone / ".venv/bin/python").resolve().name == chosen
+
+
+def test_the_error_names_the_smallest_fix(clone):
+    assert "cannot run python3: decmesh needs Python 3.11" in make(clone)[1]
+    add_python(clone / "bin/python3", 10)
+    assert "python3 is Python 3.10, but decmesh needs Python 3.11" in make(clone)[1]
+    add_python(clone / "bin/python3.12", 12, ensurepip=False)
+    code, output = make(clone)
+    assert code == 2
+    assert "apt install python3.12-venv" in output
+    assert not (clone / ".venv").exists()
+
+
+def test_an_explicit_python_is_not_replaced_silently(clone):
+    add_python(clone / "bin/python3", 12)
+    add_python(clone / "bin/old", 10)
+    code, output = make(clone, "PYTHON=old")
+    assert code == 2
+    assert "old is Python 3.10" in output
+    assert make(clone, "PYTHON=python3")[0] == 0
+    assert "not used" not in make(clone, "PYTHON=python3")[1]
+    code, output = make(clone, "PYTHON=old")
+    assert code == 0
+    assert "PYTHON=old is not used" in output
+
+
+@pytest.mark.parametrize(
+    ("minor", "problem"), [(10, "has Python 3.10"), (12, "has no pip"), (None, "does not start")]
+)
+def test_an_unusable_venv_is_reported_and_kept(clone, minor, problem):
+    add_python(clone / "bin/python3", 12)
+    python = clone / ".venv/bin/python"
+    python.parent.mkdir(parents=True)
+    python.symlink_to(clone / "base")
+    if minor:
+        add_python(clone / "base", minor)
+    code, output = make(clone)
+    assert code == 2
+    assert problem in output
+    assert "rm -rf .venv" in output
+    assert python.readlink() == clone / "base"
