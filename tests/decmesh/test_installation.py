@@ -4,6 +4,7 @@ The libraries come from the test environment, so no package index is needed.
 """
 
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -16,7 +17,7 @@ from pathlib import Path
 import pytest
 
 from decmesh import packages
-from tests.docs.documents import CHAPTERS, ROOT, blocks
+from tests.docs.documents import CHAPTERS, ROOT, blocks, text_of
 from tests.test_extensions import COMPILER, EXTENSIONS
 
 pytestmark = pytest.mark.slow
@@ -116,6 +117,27 @@ def test_the_help_names_the_installed_manual(installed: Path, tmp_path: Path) ->
         assert (site_packages / "deploy" / name).is_file()
     for name in ("README.md", "CHANGELOG.md"):
         assert (installed.parent / "share" / "doc" / "decmesh" / name).is_file()
+
+
+def test_no_installed_page_has_a_dead_link(installed: Path) -> None:
+    links = [
+        (page, target)
+        for page in installed.parent.rglob("*.md")
+        for target in re.findall(r"\]\(([^)#:]+)[)#]", text_of(page))
+    ]
+    assert len(links) > 500
+    assert [(page, target) for page, target in links if not (page.parent / target).exists()] == []
+
+
+def test_only_dead_links_become_plain_text(installed: Path) -> None:
+    readme = text_of(installed.parent / "share" / "doc" / "decmesh" / "README.md")
+    assert " manual (`deploy/docs/README.md`) " in readme
+    assert "[Zenoh](https://zenoh.io)" in readme
+    (manual,) = installed.parent.glob("lib/python*/site-packages/deploy/docs")
+    assert "| Changelog (`CHANGELOG.md`) |" in text_of(manual / "README.md")
+    assert "[Reference](reference/README.md)" in text_of(manual / "README.md")
+    for page in CHAPTERS.rglob("*.md"):
+        assert blocks(manual / page.relative_to(CHAPTERS)) == blocks(page)
 
 
 @pytest.mark.skipif(shutil.which(COMPILER[0]) is None, reason="there is no C compiler")
