@@ -56,7 +56,7 @@ def test_a_complete_log_gets_no_advice(text):
 
 
 @pytest.mark.parametrize(
-    ("text", "doubt", "command"),
+    ("text", "caveat", "command"),
     [
         (fping(), "no summary", "2>&1"),
         (fping(10, {3, 4}) + totals(30, 28), "timeout of about 10 ms", "-t 500"),
@@ -71,9 +71,9 @@ def test_a_complete_log_gets_no_advice(text):
     ],
     ids=range(10),
 )
-def test_advice_gives_the_doubt_and_the_command(text, doubt, command):
+def test_advice_gives_the_doubt_and_the_command(text, caveat, command):
     (advice,) = read(text).advice
-    assert doubt in advice
+    assert caveat in advice
     assert command in advice.partition("record with")[2]
 
 

@@ -92,7 +92,7 @@ class _Log:
         transmitted, received = (total - self.duplicates for total in self.totals)
         return max(transmitted, self.count), received
 
-    def doubts(self) -> Iterator[str]:
+    def caveats(self) -> Iterator[str]:
         """Yield each reason why the log can hide an outage, or show a false one."""
         if not (self.totals or self.has_row):
             yield f"{NO_SUMMARY} (fping prints it on standard error)"
@@ -165,5 +165,5 @@ def parse_fping_log(lines: Sequence[TextLine]) -> Trace:
     notes = list(summary_notes(*counts, log.count, len(replies))) if counts else []
     numbers = range(max(log.count, counts[0] if counts else 0))
     timing = log.sent_s, log.interval_s, None, log.last_failure_s
-    doubts = list(log.doubts()) if log.count <= SAMPLES_MAX else []  # Else it is rejected.
-    return request_trace(Requests("fping", numbers, replies, *timing), notes, doubts)
+    caveats = list(log.caveats()) if log.count <= SAMPLES_MAX else []  # Else it is rejected.
+    return request_trace(Requests("fping", numbers, replies, *timing), notes, caveats)

@@ -145,7 +145,7 @@ def parse_ping_log(lines: Sequence[TextLine]) -> Trace:
     if sum("ttl=" in line.text for line in lines) > SAMPLES_MAX:
         raise TableError(f"the replies exceed the limit of {SAMPLES_MAX:,}; shorten the file")
     is_english = any(_ENGLISH.search(line.text) and line.text.isascii() for line in lines)
-    log, notes, doubts = _Log("" if is_english else IN_ENGLISH), list[str](), list[str]()
+    log, notes, caveats = _Log("" if is_english else IN_ENGLISH), list[str](), list[str]()
     for line in lines:
         log.add(line)
     if not log.round_trips_ms:
@@ -163,7 +163,7 @@ def parse_ping_log(lines: Sequence[TextLine]) -> Trace:
         fix = log.language_fix if log.unknown else ""
         notes.append(f"{NO_SUMMARY}; end ping with Ctrl-C, -w or -c{fix}")
     else:
-        doubts.append(NO_SUMMARY + (log.language_fix if log.unknown else ""))
+        caveats.append(NO_SUMMARY + (log.language_fix if log.unknown else ""))
     if elapsed_s and len(numbers) != log.transmitted:  # The total time is that of other requests.
         interval_s, elapsed_s = elapsed_s / (log.transmitted - 1), None
     if (errors := log.send_errors.total()) > (lost := len(numbers) - len(log.round_trips_ms)):
@@ -172,7 +172,7 @@ def parse_ping_log(lines: Sequence[TextLine]) -> Trace:
             " the latter count as losses"
         )
     timing = log.sent_s, interval_s, elapsed_s, log.last_failure_s
-    return request_trace(Requests("ping", numbers, log.round_trips_ms, *timing), notes, doubts)
+    return request_trace(Requests("ping", numbers, log.round_trips_ms, *timing), notes, caveats)
 
 
 def summary_notes(transmitted: int, received: int, requests: int, replies: int) -> Iterator[str]:

@@ -57,7 +57,7 @@ class Requests:
         return number not in self.round_trips_ms or self.round_trips_ms[number] > limit_ms
 
 
-def request_trace(requests: Requests, notes: list[str], doubts: list[str]) -> Trace:
+def request_trace(requests: Requests, notes: list[str], caveats: list[str]) -> Trace:
     """Return a sample for each request, and one for each stall. Raises `TableError`."""
     numbers, replies = requests.numbers, requests.round_trips_ms
     if len(numbers) > SAMPLES_MAX:
@@ -67,16 +67,16 @@ def request_trace(requests: Requests, notes: list[str], doubts: list[str]) -> Tr
     if len(requests.sent_s) > 1:
         times_s, stalls_s = _stamped_times(requests, notes)
     else:
-        times_s, stalls_s = _estimated_times(requests, notes, doubts)
+        times_s, stalls_s = _estimated_times(requests, notes, caveats)
     if requests.program == "ping" and _ends_in_flight(requests, times_s):
-        doubts.append("ping may have ended before its last replies arrived, which count as lost")
+        caveats.append("ping may have ended before its last replies arrived, which count as lost")
     samples = [
         Sample(time_s - times_s[0], replies.get(number, 0.0) / 2, float(number not in replies))
         for number, time_s in zip(numbers, times_s, strict=True)
     ]
     samples += (Sample(time_s - times_s[0], 0.0, 1.0) for time_s in stalls_s)
     trace = repeating(sorted(samples, key=lambda sample: sample.time_s), notes)
-    return trace._replace(advice=recording_advice(doubts, requests.program))
+    return trace._replace(advice=recording_advice(caveats, requests.program))
 
 
 def _ends_in_flight(requests: Requests, times_s: list[float]) -> bool:
@@ -171,7 +171,7 @@ def interpolated(sent_s: dict[int, float], numbers: range) -> list[float]:
 
 
 def _estimated_times(
-    requests: Requests, notes: list[str], doubts: list[str]
+    requests: Requests, notes: list[str], caveats: list[str]
 ) -> tuple[list[float], list[float]]:
     """Return the same as `_stamped_times`, for a log without timestamps."""
     count, program = len(requests.numbers), requests.program
@@ -183,7 +183,7 @@ def _estimated_times(
                 f" another, add a first line such as: {example}, or record with {program} -D"
             )
         else:
-            doubts.append(_assumed_interval(requests.interval_s))
+            caveats.append(_assumed_interval(requests.interval_s))
         interval_s = requests.interval_s or 1.0
         if program == "ping" and interval_s < 1.0 and _longest_wait(requests, interval_s):
             notes.append(_UNCERTAIN)
@@ -191,7 +191,7 @@ def _estimated_times(
     mean_s = requests.elapsed_s / (count - 1)
     outage, extra_s = _stall(requests, mean_s)
     usual_s = mean_s - extra_s / (count - 1)
-    doubts.append(_assumed_interval(usual_s))
+    caveats.append(_assumed_interval(usual_s))
     if not extra_s:
         if outage and mean_s < 1.0:
             notes.append(_UNCERTAIN)

@@ -27,7 +27,7 @@ class Trace(NamedTuple):
     notes: tuple[str, ...] = ()
     """The assumptions with which the file was read."""
     advice: tuple[str, ...] = ()
-    """The doubts about a log, with a better command. Unlike `notes`, never a Python warning."""
+    """The caveats on a log, with a better command. Unlike `notes`, never a Python warning."""
 
     def from_time(self, start_s: float) -> "Trace":
         """Return the trace from `start_s` on. If it repeats, the earlier part follows its end."""

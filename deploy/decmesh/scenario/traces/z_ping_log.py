@@ -54,8 +54,8 @@ def parse_z_ping_log(lines: Sequence[TextLine]) -> Trace:
         for i, start_us in enumerate(starts_us)
     )
     if lost:
-        doubt = "z_ping sends nothing until a timeout, so one lost packet becomes an outage of 1 s"
-        return Trace(tuple(samples), end_us / 1e6, advice=recording_advice([doubt], "ping"))
+        caveat = "z_ping sends nothing until a timeout, so one lost packet becomes an outage of 1 s"
+        return Trace(tuple(samples), end_us / 1e6, advice=recording_advice([caveat], "ping"))
     note = (
         "z_ping waits for every reply, so it shows a lost packet only as a delay; to measure loss,"
         f" record with {COMMANDS['ping']}"
