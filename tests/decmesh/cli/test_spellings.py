@@ -39,6 +39,7 @@ ARGUMENTS = {
     "sensor --period": "knee slow",
     "status": "--wait",
     "run --cable-loss": "paper --namespaces",
+    "measure consensus --burst": "--exact",
 }
 PARSED_LATER = ("plant --patience", "plant --plug-within", "cable-loss loss")
 """These need a plant, and use the functions of `run --patience` and `run --cable-loss`."""
