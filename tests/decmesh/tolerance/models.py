@@ -3,6 +3,7 @@
 from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.evaluation.policy import Policy, Reference, Stage
+from decmesh.evaluation.repeat_case import RepeatCase
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.tolerance.trials.budget import drive
@@ -40,10 +41,9 @@ class ModelPool:
         self._model = model
 
     def run_tasks(self, tasks, on_result, _on_lost, _is_overdue=None):
-        for number, trial in tasks:
-            on_result(
-                (number, FELL if any(map(self._model, trial.plan.faults)) else STOOD, None, None)
-            )
+        for number, case in tasks:
+            faults = () if isinstance(case, RepeatCase) else case.plan.faults  # A formula repeats.
+            on_result((number, FELL if any(map(self._model, faults)) else STOOD, None, None))
         return [], True
 
 

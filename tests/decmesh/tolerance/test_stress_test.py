@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from decmesh.evaluation import repeat_case
 from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.failure import FailedError
 from decmesh.metrics.analysis import RunAnalysis
@@ -204,6 +205,7 @@ def test_a_small_budget_names_the_fault_types_that_it_did_not_reach(stress):
 def test_outcomes_under_other_rules_are_not_reused(stress, monkeypatch):
     stress(runs=6, pool=(first := Pool()))
     monkeypatch.setattr(trial, "RULES", trial.RULES + 1)
+    monkeypatch.setattr(repeat_case, "RULES", trial.RULES)
     stress(runs=6, pool=(second := Pool()))
     assert first.runs == second.runs
 
