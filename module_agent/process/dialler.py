@@ -8,6 +8,7 @@ an outage (`protocol.wire.datagrams`).
 import re
 import socket
 import threading
+import time
 from collections.abc import Callable
 from contextlib import suppress
 
@@ -26,6 +27,12 @@ PROBE = (b"\xc0" + _RESERVED_VERSION + 2 * _CONNECTION_ID).ljust(1200, b"\0")
 """A long header with both connection IDs. A server may ignore a shorter packet."""
 BLOCKED_AFTER_S = 15.0
 """Longer than almost every handshake at 25 % loss, and well below QUIC's idle timeout."""
+BLOCKED_PAUSE_S = 2.0
+"""The pause after a blocked attempt has failed.
+
+The listener may have accepted that attempt just as it expired, and is then blocked for another idle
+timeout. An immediate retry would again expire at the moment when the listener is free, and so on.
+"""
 NO_ANSWER = "no answer over UDP"
 _SOURCE_LINE = re.compile(r" at /\S+\.rs:\d+\.?")
 """Zenoh appends the place in its own source to each error."""
@@ -93,12 +100,7 @@ class Dialler:
 
     def _replace_session(self) -> zenoh.Session:
         host, port = _free_source(self._peer)
-        timer = threading.Timer(BLOCKED_AFTER_S, self._on_blocked)
-        timer.start()
-        try:
-            session = self._connect(f"{host}:{port}")
-        finally:
-            timer.cancel()
+        session = self._attempt(f"{host}:{port}")
         previous, previous_port = self._session, self._port
         self._session, self._port = session, hold_udp_port(port)
         self._hand_over(session)
@@ -106,6 +108,19 @@ class Dialler:
         if previous_port is not None:
             previous_port.close()
         return session
+
+    def _attempt(self, source: str) -> zenoh.Session:
+        started_s = time.monotonic()
+        timer = threading.Timer(BLOCKED_AFTER_S, self._on_blocked)
+        timer.start()
+        try:
+            return self._connect(source)
+        except zenoh.ZError:
+            if time.monotonic() - started_s > BLOCKED_AFTER_S:
+                self._closed.wait(BLOCKED_PAUSE_S)
+            raise
+        finally:
+            timer.cancel()
 
 
 def _free_source(peer: ProcessAddress) -> tuple[str, int]:
