@@ -15,6 +15,7 @@ import zenoh
 
 from module_agent.process.dialler import Dialler, close_session
 from module_agent.process.realtime import BoardRealtimeLoop
+from protocol.process.stop_signals import restarted_when_stuck
 from protocol.wire.datagrams import LEASE_MS, with_single_attempt
 
 CLOSE_S_MAX = 2e-3 * LEASE_MS
@@ -66,5 +67,12 @@ def _hand_over(
 ) -> None:
     """Attach a session between two loop iterations, so that no frame goes to a closed one."""
     attached = threading.Event()
-    loop.calls.extend((partial(attach, session), loop.membership.request_enrolment, attached.set))
+
+    def declare() -> None:
+        with restarted_when_stuck():  # The link of a dialled session has only just come up.
+            attach(session)
+            loop.membership.request_enrolment()
+        attached.set()
+
+    loop.calls.append(declare)
     attached.wait()
