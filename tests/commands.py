@@ -46,6 +46,10 @@ def decmesh(
         process = forks.ForkedProcess(_server().requests, command, cwd=cwd, env=env, **streams)
         try:
             code = process.wait(timeout_s)
+        except subprocess.TimeoutExpired as timeout:
+            err.seek(0)
+            timeout.add_note(err.read())
+            raise
         finally:
             process.kill()
             process.wait()

@@ -4,10 +4,15 @@ import json
 import shutil
 import signal
 import subprocess
+import sys
+from unittest.mock import MagicMock, Mock
 
 import pytest
 
+from decmesh.launch.processes import Processes
+from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
+from protocol.wire.wiring import RUNTIME_THREADS
 from tests.commands import decmesh
 from tests.system.lan import IMMOVABLE, REALTIME
 from tests.system.rig import TIMEOUT_S, eventually, has_started, output_of
@@ -16,6 +21,22 @@ from tests.system.test_namespaces import rig, running, tick  # noqa: F401 - rig 
 SETTINGS = (*REALTIME, *IMMOVABLE, "rig.transport=datagram", "run.tick_ms=2")
 START_S_MAX = 3 * TIMEOUT_S
 """Each interrupted handshake can block a listener for 30 s."""
+STUCK_ONCE = """
+import runpy, threading
+from pathlib import Path
+from module_agent.process.network import BoardNetwork
+
+attach, marker = BoardNetwork.attach_plant, Path(__file__).with_suffix(".stuck")
+
+def attach_or_hang(network, session):
+    if hasattr(network, "session") and not marker.exists():
+        marker.touch()
+        threading.Event().wait()
+    attach(network, session)
+
+BoardNetwork.attach_plant = attach_or_hang
+runpy.run_module("module_agent", run_name="__main__")
+"""
 
 
 def options(*settings):
@@ -75,6 +96,32 @@ def test_the_launchers_report_of_an_exit_is_a_death_without_waiting_for_the_leas
     with plant.stdin as launcher:
         print("ended knee 0 its process ended with code -9", file=launcher, flush=True)
         eventually(lambda: "knee died at tick" in output_of(plant))
+
+
+@pytest.mark.parametrize(
+    ("transport", "threads"), [("datagram", None), ("stream", RUNTIME_THREADS)]
+)
+def test_a_launcher_limits_zenohs_threads_only_for_streams(
+    transport, threads, tmp_path, monkeypatch
+):
+    monkeypatch.delenv("ZENOH_RUNTIME", raising=False)
+    monkeypatch.setattr("decmesh.launch.processes.pin_to_core", Mock())
+    launcher = Processes(load("paper", [*REALTIME, f"rig.transport={transport}"]), tmp_path, Mock())
+    launcher.children = MagicMock()
+    with launcher:
+        environments = [call.args[2] for call in launcher.children.start.call_args_list]
+    assert [each.get("ZENOH_RUNTIME") for each in environments] == 4 * [threads]
+
+
+def test_a_board_restarts_if_the_declarations_on_a_dialled_session_deadlock(make_rig, tmp_path):
+    robot = make_rig(*SETTINGS, "run.duration_s=0.2")
+    script = tmp_path / "stuck_once.py"
+    script.write_text(STUCK_ONCE)
+    others = [robot.plant(), robot.board("ankle"), robot.board("knee")]
+    command = [sys.executable, script, "hip", "--scenario", robot.file]
+    hip = subprocess.run(command, capture_output=True, text=True, check=False, timeout=START_S_MAX)
+    assert "timed out while joining the network; restarting" in hip.stderr
+    assert [hip.returncode, *(each.wait(TIMEOUT_S) for each in others)] == [0, 0, 0, 0]
 
 
 @pytest.mark.parametrize("setting", ["run.mode=lockstep", 'board.knee.command=["true"]'])

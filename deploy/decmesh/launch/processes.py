@@ -289,10 +289,12 @@ class Processes:
                 self._rejects_rules.add(name)
             log(line)
 
+        # Datagram sessions lack `lowlatency`, and can deadlock with so few threads.
+        threads = {} if rig_of(self.scenario).datagram else {"ZENOH_RUNTIME": RUNTIME_THREADS}
         pid = self.children.start(
             name,
             command,
-            child_environment(ZENOH_RUNTIME=RUNTIME_THREADS),
+            child_environment(**threads),
             # A custom controller may print, so only the lead's output is parsed.
             on_line=self._handle_plant_line if lead else log,
             on_error=log if lead else on_error,
