@@ -3,7 +3,7 @@
 The plant executes one command per tick (S15). A fault that starts late would still end on time, so
 a group's commands could shorten another fault by several ticks, and the reverse. In a scenario with
 a group, each end therefore moves with its start. Other scenarios keep their ticks, and so their
-digests.
+digests; `messages.shortened_faults` gives them a note.
 """
 
 from collections.abc import Iterable, Sequence
