@@ -3,13 +3,13 @@
 No scenario key names that folder, so a saved scenario or a finding cannot restore it.
 """
 
-import ast
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from importlib.machinery import PathFinder
 from pathlib import Path
 
+from decmesh.scenario.assigned.imports import imported_names, root_of
 from protocol.robot.scenario import Scenario
 
 
@@ -19,7 +19,7 @@ def working_folder_notes(scenario: Scenario) -> Iterator[str]:
         file = Path(path)
         if file.suffix == ".py" and file.is_absolute():
             with suppress(OSError, SyntaxError, ValueError, IndexError, RecursionError):
-                root = file.parents[module.count(".") + (file.stem == "__init__")]
+                root = root_of(module, path)
                 for name in _imported_from_working_folder(file, root):
                     yield (
                         f"{file.name} imports {name} from the working folder, so this scenario and"
@@ -32,15 +32,7 @@ def _imported_from_working_folder(file: Path, root: Path) -> Iterator[str]:
     if (working := Path.cwd()) == root:
         return
     earlier = [entry for entry in sys.path if Path(entry).resolve() != working] + [str(root)]
-    for name in sorted(set(_imported_names(file)) - sys.stdlib_module_names - set(sys.modules)):
+    names = {name.partition(".")[0] for name in imported_names(file.read_bytes(), "")}
+    for name in sorted(names - sys.stdlib_module_names - set(sys.modules)):
         if PathFinder.find_spec(name, [str(working)]) and not PathFinder.find_spec(name, earlier):
             yield name
-
-
-def _imported_names(file: Path) -> Iterator[str]:
-    for node in ast.walk(ast.parse(file.read_bytes())):
-        match node:
-            case ast.Import(names=names):
-                yield from (alias.name.partition(".")[0] for alias in names)
-            case ast.ImportFrom(module=str(module), level=0):
-                yield module.partition(".")[0]
