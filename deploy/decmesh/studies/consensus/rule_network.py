@@ -5,7 +5,7 @@ depend on their number. Rules keep their state from one epoch to the next.
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Container, Sequence
 from math import nan
 
 import numpy as np
@@ -24,6 +24,8 @@ from module_agent.firmware.links.link_model import LOSS
 
 Inboxes = dict[int, list[ReceivedGossip]]
 """The messages that each board consumes in one round."""
+LostFrames = Container[tuple[int, int, int]]
+"""For each lost frame: the round that would consume it (1 to R), its sender and its receiver."""
 
 
 class ProtocolFailedError(Exception):
@@ -65,6 +67,30 @@ class Wiring:
         node = NodeConfig(board, case.boards, tuple(senders), config, case.seed)
         rule = (factory or protocol.factory)(node)
         return Election(config, rule, board=board, neighbours=senders)
+
+    def arriving(self, round_: int, lost: LostFrames) -> list[list[int]]:
+        """Return, for each board, the links on which a frame of the previous round arrives."""
+        return [
+            [n for n in links if round_ and (round_, self.senders[board][n], board) not in lost]
+            for board, links in enumerate(self.links(round_))
+        ]
+
+    def step(
+        self,
+        elections: Sequence[Election],
+        round_: int,
+        urgencies: Sequence[float],
+        lost: LostFrames,
+        epoch: int = 0,
+    ) -> None:
+        """Run one round of a pattern on all boards. Raises `ProtocolFailedError`."""
+        sent, tick = [each.sent for each in elections], epoch * self._case.period_ticks + round_
+        for board, links in enumerate(self.arriving(round_, lost)):
+            received = [ReceivedGossip(link, sent[self.senders[board][link]]) for link in links]
+            try:
+                elections[board].tick(tick, urgencies[board], received, self.links(round_)[board])
+            except FaultError as fault:
+                raise self.failure(fault, board, epoch, round_) from fault
 
     def failure(
         self, fault: FaultError, board: int, epoch: int, round_: int

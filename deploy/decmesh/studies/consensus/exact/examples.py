@@ -7,7 +7,6 @@ from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.results import Example, OutcomeResult
 from decmesh.studies.consensus.graphs import arc_table
 from decmesh.studies.consensus.rule_network import Wiring
-from module_agent.firmware.election.epochs import ReceivedGossip
 
 JOINTS = ("ankle", "knee", "hip")
 """The boards of the scenario `paper`."""
@@ -48,18 +47,10 @@ def board_names(case: ConsensusCase) -> list[str]:
 
 def winners(case: ConsensusCase, example: Example) -> list[int]:
     """Run a pattern that the search has verified, and return the enabled boards."""
-    wiring, lost = Wiring(case), set(example.lost)
+    wiring = Wiring(case)
     elections = wiring.elections(example.enabled_before)
     for round_ in range(case.rounds + 1):
-        sent = [election.sent for election in elections]
-        for board, links in enumerate(wiring.links(round_)):
-            senders = wiring.senders[board]
-            received = [
-                ReceivedGossip(link, sent[senders[link]])
-                for link in links
-                if round_ and (round_, senders[link], board) not in lost
-            ]
-            elections[board].tick(round_, example.urgencies[board], received, links)
+        wiring.step(elections, round_, example.urgencies, example.lost)
     return [board for board, election in enumerate(elections) if election.enabled]
 
 

@@ -28,7 +28,7 @@ from decmesh.studies.consensus.exact.budget import Budget, BudgetExceededError
 from decmesh.studies.consensus.exact.moves import UNSEARCHED, Move, MoveFailedError, Moves
 from decmesh.studies.consensus.exact.packing import Packing
 from decmesh.studies.consensus.exact.results import Example, Outcome
-from decmesh.studies.consensus.exact.verification import Pattern, PatternFailedError
+from decmesh.studies.consensus.exact.verification import PatternFailedError
 from decmesh.tabular.columns import Integers
 from module_agent.firmware.controller import Candidate
 
@@ -108,9 +108,7 @@ class OrderSearch:
 
     def _failure(self, error: MoveFailedError, start: Example, earlier: int) -> PatternFailedError:
         """Return the error of a rule, with the losses of the earlier rounds added."""
-        pattern = Pattern(
-            *start._replace(lost=self._packing.unpack_pattern(earlier + error.pattern))
-        )
+        pattern = start._replace(lost=self._packing.unpack_pattern(earlier + error.pattern))
         return PatternFailedError(str(error), pattern, self._states.case.topology.label)
 
     def _expand(

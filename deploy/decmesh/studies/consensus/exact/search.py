@@ -28,7 +28,7 @@ from decmesh.studies.consensus.exact.results import (
     Risk,
     Scope,
 )
-from decmesh.studies.consensus.exact.verification import Pattern, drifts, verify
+from decmesh.studies.consensus.exact.verification import drifts, verify
 
 __all__ = ["check_size", "search"]
 
@@ -90,7 +90,7 @@ def search(
     }
     examples = [e for o in outcomes.values() for e in (*o.distinct.examples, *o.tied.examples)]
     examples += [found.later for found in outcomes.values() if found.later]
-    verify(states, [Pattern(*example) for example in examples], scope.urgencies)
+    verify(states, examples, scope.urgencies)
     scope = scope._replace(drifts=drifts(states, scope.urgencies))
     progress.reach(1.0)
     return ExactResult(case, burst_ticks, scope, outcomes)

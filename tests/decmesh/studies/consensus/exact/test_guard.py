@@ -12,7 +12,8 @@ import pytest
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.board_states import BoardStates
 from decmesh.studies.consensus.exact.custom_board import RuleRejectedError
-from decmesh.studies.consensus.exact.verification import Pattern, PatternFailedError, verify
+from decmesh.studies.consensus.exact.results import Example, LostFrame
+from decmesh.studies.consensus.exact.verification import PatternFailedError, verify
 from decmesh.studies.consensus.graphs import Topology
 from decmesh.studies.consensus.rule_network import ProtocolFailedError
 from decmesh.studies.consensus.variants import ProtocolChoice, Variant, parse_protocols
@@ -391,8 +392,8 @@ def test_a_failure_is_reported_as_in_sampling(source, expected):
 def test_a_failure_in_a_replayed_pattern_has_that_pattern():
     states = states_of(rule(step="1 / (len(now.heard) or now.number != 2)"))
     with pytest.raises(PatternFailedError) as error:
-        verify(states, [Pattern((0.1, 0.2), [(2, 0, 1), (3, 1, 0)])], (0.1, 0.2))
-    assert error.value.pattern == Pattern((0.1, 0.2), [(2, 0, 1)])
+        verify(states, [Example((0.1, 0.2), (LostFrame(2, 0, 1), LostFrame(3, 1, 0)))], (0.1, 0.2))
+    assert error.value.pattern == Example((0.1, 0.2), (LostFrame(2, 0, 1),))
     assert str(error.value).endswith(
         "; pattern: urgencies 0.1, 0.2; round 2: board 0 → board 1 lost"
     )
