@@ -34,7 +34,7 @@ from decmesh.studies.study.requirements import (
     row_results,
 )
 from decmesh.studies.study.row_judgement import STATUS, can_judge, late_plugs, row_judgement
-from decmesh.studies.study.source import StudySource, load_source, varied_list_notes
+from decmesh.studies.study.source import StudySource, VariedLists, load_source
 from decmesh.studies.study.task import (
     FURTHER,
     NO_GATE,
@@ -91,6 +91,7 @@ class Study:
         self._source = source
         self._settings = list(settings)
         self._order = SettingOrder(source, settings)
+        self._varied_lists = VariedLists(source, self._settings)
         self._sweep = sweep
         self._make_task = partial(
             StudyTask,
@@ -177,7 +178,7 @@ class Study:
         check_in_process(scenario)
         reject_serial_chips(scenario, "a study")
         check_emulation(scenario)
-        dropped = varied_list_notes(self._source, self._settings, settings)
+        dropped = self._varied_lists.notes(settings)
         self._report_notes(*dropped, *run_notes(scenario, settings, STUDY))
         self._latest = others, scenario
         return scenario

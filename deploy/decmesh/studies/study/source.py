@@ -32,15 +32,25 @@ def tables_of(source: StudySource, settings: Sequence[str]) -> Table:
     return tree
 
 
-def varied_list_notes(
-    source: StudySource, common: Sequence[str], settings: Sequence[str]
-) -> list[Note]:
-    """Return the notes on entries that a point's `settings` drop and the `common` ones keep."""
-    if not isinstance(source, str) or setting_layers(settings) == setting_layers(common):
-        return []
-    known, notes = (prepare(source, each, STUDY).notes for each in (common, settings))
-    added = (note.replace("--set", "--vary", 1) for note in notes if note not in known)
-    return list(Note.each_of(Topic.FILES, added))
+class VariedLists:
+    """The lists that the points of a study replace."""
+
+    def __init__(self, source: StudySource, common: Sequence[str]) -> None:
+        """`common` are the settings of all points."""
+        self._source, self._common = source, common
+        self._known: list[Note] | None = None
+        """The notes on the common settings, once a point has needed them."""
+
+    def notes(self, settings: Sequence[str]) -> list[Note]:
+        """Return the notes on entries that a point's `settings` drop and the common ones keep."""
+        source, common = self._source, self._common
+        if not isinstance(source, str) or setting_layers(settings) == setting_layers(common):
+            return []
+        if self._known is None:
+            self._known = prepare(source, common, STUDY).notes
+        notes = prepare(source, settings, STUDY).notes
+        added = (note.replace("--set", "--vary", 1) for note in notes if note not in self._known)
+        return list(Note.each_of(Topic.FILES, added))
 
 
 def load_source(
