@@ -140,10 +140,12 @@ class WorkCount:
         meter.ticks, meter.limit_ticks, self._running[meter] = 0, 0, ticks
         return meter
 
-    def start_local_run(self, ticks: int) -> TickMeter:
-        """Like `start_run`, for this process and its forks. It has no file to leave behind.
+    @contextmanager
+    def local_run(self, ticks: int) -> Iterator[None]:
+        """Count the block as a run of this process and its forks, unless it raises an exception.
 
-        The meter redraws the bar, because a process with a thread for that could not fork.
+        Its meter has no file to leave behind. It redraws the bar, because a process with a thread
+        for that could not fork.
         """
         meter, pid, due_s = TickMeter(), os.getpid(), 0.0
 
@@ -155,12 +157,6 @@ class WorkCount:
 
         meter.redraw = redraw
         self._running[meter] = ticks
-        return meter
-
-    @contextmanager
-    def local_run(self, ticks: int) -> Iterator[None]:
-        """Count the block as a run of `start_local_run`. An exception leaves it unfinished."""
-        meter = self.start_local_run(ticks)
         with metered(meter):
             yield
         self.end_run(meter, ticks)

@@ -54,9 +54,9 @@ def test_the_python_api_runs_in_a_terminal(tmp_path: Path) -> None:
 def test_a_bar_moves_during_a_run_whose_output_is_discarded(tmp_path: Path) -> None:
     body = """
 import contextlib, io, time
-from decmesh.work_count import count_ticks, metered
+from decmesh.work_count import count_ticks
 signal.signal(signal.SIGINT, signal.default_int_handler)  # A background job ignores it.
-with progress("work", 100) as work, metered(work.start_local_run(100)):
+with progress("work", 100) as work, work.local_run(100):
     with contextlib.redirect_stderr(io.StringIO()), contextlib.suppress(KeyboardInterrupt):
         count_ticks(42)
         while True:

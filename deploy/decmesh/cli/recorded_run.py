@@ -23,7 +23,6 @@ from decmesh.launch.run import ANYWHERE, SUMMARY, Placement
 from decmesh.launch.run import run as run_scenario
 from decmesh.progress import abandon_display, progress, tick_progress
 from decmesh.upgrade.leg_rules import store_leg_rules
-from decmesh.work_count import metered
 from plant_server.session.record import FELL
 from plant_server.session.termination import RUN_ENDS
 from protocol.process.exit_codes import ExitCode
@@ -184,10 +183,7 @@ def _summarise(
 
     is_gate = bool(gate.strict or gate.junit or source.scenario.requirements)
     ticks = longest_test_ticks(source.scenario)
-    with (
-        progress("verdict", ticks, "left at most", threaded=False) as work,
-        metered(work.start_local_run(ticks)),
-    ):
+    with progress("verdict", ticks, "left at most", threaded=False) as work, work.local_run(ticks):
         return summarise_run(
             source,
             recording,
