@@ -92,7 +92,8 @@ def explain(
     spares = try_spare_cables(failed, search, runs - len(search.outcomes))
     explanation, target = Explanation(search, failed.factors), out_file or default
     if not as_json:
-        for line in ("", *explanation.sentences(), *(spares.sentences() if spares else ()), ""):
+        sentences = _invalid_requirement(failed, outcome) or explanation.sentences()
+        for line in ("", *sentences, *(spares.sentences() if spares else ()), ""):
             out.print_line(line)
     _save(failed, search.smallest, target, replace=out_file is None)
     if as_json:
@@ -116,6 +117,19 @@ def _print_verdict(outcome: "Outcome", notes: list[str]) -> None:
             out.print_line(one_line(f"Fix this crash of custom code first: {fault}"))
     for note in notes:
         out.print_line(one_line(f"Note: {note}."))
+
+
+def _invalid_requirement(failed: "FailedRun", outcome: "Outcome") -> list[str]:
+    """Return a sentence if the main failure is a requirement that no run can be judged by."""
+    from decmesh.metrics.judging.requirements import checked_requirement
+
+    if (text := outcome.failures[0].requirement) is not None:
+        try:
+            checked_requirement(text, failed.scenario)
+        except ValueError:  # The verdict has given the reason.
+            problem = f"The requirement {one_line(text)} cannot be checked"
+            return [f"{problem}, so every run fails. Correct or remove it."]
+    return []
 
 
 def _save(failed: "FailedRun", smallest: "Selection", file: Path, *, replace: bool) -> None:

@@ -113,3 +113,10 @@ def test_a_slow_clock_is_the_cause_of_a_recorded_failure(tmp_path: Path) -> None
     text = decmesh("explain", "run", cwd=tmp_path).stdout
     assert "The clock skew of -9100 ppm on knee alone makes it fail" in text
     assert "without any event" not in text.lower()
+
+
+def test_a_misspelt_measure_is_not_called_violated(tmp_path: Path) -> None:
+    text = _explain(tmp_path, f'{SHORT}require = ["lean_degg <= 5"]\nevent = [{CUT}]')
+    assert "unknown measure 'lean_degg'" in text
+    assert "lean_degg <= 5 cannot be checked" in text
+    assert "violate" not in text
