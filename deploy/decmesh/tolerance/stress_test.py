@@ -64,7 +64,7 @@ from decmesh.tolerance.searches.untested import (
     unnamed_parts,
     untested_faults,
 )
-from decmesh.tolerance.suggested_claims import suggested_claims
+from decmesh.tolerance.suggested_claims import omitted_rows, suggested_claims
 from decmesh.tolerance.trials.budget import Budget, drive
 from decmesh.tolerance.trials.trial import Trial, TrialResult
 from decmesh.work_count import WorkCount
@@ -229,6 +229,7 @@ class StressTest:
             notes=[],
             untested=[],
             suggested_claims={},
+            omitted_claims=[],
             legs=len(self.scenario.legs),
         )
 
@@ -260,11 +261,13 @@ class StressTest:
         untested = untested_faults(self.scenario, searched, counted, runner.rested_plans)
         spaces = (test.space for test in self._claims if isinstance(test.space, TimedSpace))
         claimed = [target for space in spaces for target in space.targets]
+        suggested = self._suggested_claims(result, execution)
         return result._replace(
             late_baseline=fall and execution.findings.save("no-fault", Plan(), fall),
             notes=[*notes, *self._link_notes(), *execution.folder.notes()],
             untested=untested + unnamed_parts(self.scenario, claimed),
-            suggested_claims=self._suggested_claims(result, execution),
+            suggested_claims=suggested,
+            omitted_claims=omitted_rows(result, self.subject, suggested),
         )
 
     def _suggested_claims(self, result: StressResult, execution: Execution) -> dict[str, str]:

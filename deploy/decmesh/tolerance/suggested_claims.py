@@ -7,12 +7,13 @@ The rows of a claim are those that `decmesh test` will select, since both ask `c
 """
 
 import re
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from decmesh.scenario.specification import ENTRIES_MAX
 from decmesh.tolerance.plans.claims import ClaimError, parse_claim
-from decmesh.tolerance.plans.faults import Target
+from decmesh.tolerance.plans.faults import Target, row_label
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.claim_spaces import ClaimSpace, TimedSpace, claim_space
 from decmesh.tolerance.searches.loss import RATES
@@ -33,6 +34,9 @@ OUTAGE_KINDS = (
     ("motor", "motor-off", "motor-stuck"),
 )
 """The first kind of each group includes the others, which only serve rows that it cannot claim."""
+AT_REST = "runs of this search had the robot at rest"
+NAMES_MAX = 4
+"""The omitted rows that are named for one reason."""
 RowKey = tuple[str, str]
 """The fault and the target of a row."""
 
@@ -58,6 +62,42 @@ def suggested_claims(result: StressResult, subject: Subject) -> dict[str, str]:
     return dict(list(claims.items())[:ENTRIES_MAX])
 
 
+def omitted_rows(result: StressResult, subject: Subject, claims: Mapping[str, str]) -> list[str]:
+    """Return a line for each reason why the suggested `claims` cover no fault of some rows."""
+    if not claims:
+        return []
+    rows = {(row.fault, row.target): row for row in _conclusive(result.tolerance)}
+    covered = {(each.kind, each.name) for name in claims for each in _targets(name, subject)}
+    labels = defaultdict[str, list[str]](list)
+    for row in result.tolerance:
+        if (row.fault, row.target) not in covered:
+            reason = _omission(row, rows, subject, is_full=len(claims) == ENTRIES_MAX)
+            labels[reason].append(row_label(row.fault, row.target))
+    for kind, loss in (("loss", result.loss), ("bursts", result.bursts)):
+        if loss is not None and kind not in claims:
+            labels[AT_REST if loss.rested else "no high enough rate was confirmed"].append(kind)
+    return [f"No claim for {_listed(names)}: {reason}." for reason, names in labels.items()]
+
+
+def _omission(
+    row: ToleranceRow, rows: Mapping[RowKey, ToleranceRow], subject: Subject, *, is_full: bool
+) -> str:
+    """Return why a row has no claim. `rows` are the conclusive ones."""
+    if (row.fault, row.target) not in rows:
+        return AT_REST if row.rested or _is_searched(row) else "the search needs more runs"
+    if is_full:
+        return f"a table has at most {ENTRIES_MAX} claims"
+    targets = _targets(f"{row.fault} {row.target}", subject)
+    if kinds := {each.kind for each in targets if (each.kind, each.name) not in rows}:
+        return f"such a claim also needs a full search of the {' and '.join(sorted(kinds))} rows"
+    return "no long enough outage passed with each of the claim's fault types"
+
+
+def _listed(names: list[str]) -> str:
+    more = len(names) - NAMES_MAX
+    return ", ".join(names[:NAMES_MAX]) + f" and {more:,} more" * (more > 0)
+
+
 def _loss_claims(result: StressResult, subject: Subject) -> Iterator[tuple[str, str]]:
     for kind, loss in (("loss", result.loss), ("bursts", result.bursts)):
         if loss is None or loss.tolerated is None or loss.rested:
@@ -76,8 +116,12 @@ def _conclusive(rows: list[ToleranceRow]) -> Iterator[ToleranceRow]:
     resting = {row.holder for row in rows if row.rested}
     for row in rows:
         rests = False in resting or row.holder in resting
-        if row.runs >= RUNS_MIN and row.coverage >= 1.0 and not rests:
+        if _is_searched(row) and not rests:
             yield row
+
+
+def _is_searched(row: ToleranceRow) -> bool:
+    return row.runs >= RUNS_MIN and row.coverage >= 1.0
 
 
 def _candidates(

@@ -15,7 +15,7 @@ from decmesh.tolerance.plans.faults import further_targets, outage_targets
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.claim_spaces import claim_space
 from decmesh.tolerance.searches.results import Outage
-from decmesh.tolerance.suggested_claims import RUNS_MIN, suggested_claims
+from decmesh.tolerance.suggested_claims import RUNS_MIN, omitted_rows, suggested_claims
 from decmesh.tolerance.views.page import stress_page
 from decmesh.tolerance.views.text import stress_output
 from tests import commands
@@ -95,6 +95,32 @@ def test_a_claim_needs_all_its_rows_and_fault_types(paper):
     imu = rows["sensor hip.imu"]
     assert suggested(paper, {"": imu}) == {"sensor hip.imu": "500ms"}
     assert suggested(paper, {"": imu._replace(outages=imu.outages[1:])}) == {}
+
+
+@pytest.mark.parametrize(
+    ("name", "change", "reason"),
+    [
+        ("cut knee-hip", {}, "one-way rows"),
+        ("unplug knee", {"runs": RUNS_MIN - 1}, "more runs"),
+        ("unplug knee", {"fails_at_s": 0.001}, "no long enough outage"),
+        ("unplug knee", {"rested": 1, "holder": True}, "at rest"),
+    ],
+)
+def test_an_omitted_row_is_named_with_its_reason(paper, name, change, reason):
+    rows = table(paper)
+    stress = result(tolerance=[rows["unplug hip"], rows[name]._replace(**change)])
+    claims = suggested_claims(stress, paper)
+    (line,) = lines = omitted_rows(stress, paper, claims)
+    assert line.startswith(f"No claim for {name}: ")
+    assert reason in line
+    stress = result(suggested_claims=claims, omitted_claims=lines)
+    assert line in stress_output(stress)
+    assert line in unescape(stress_page(stress).html())
+
+
+def test_a_complete_table_omits_nothing(paper):
+    stress = result(tolerance=list(table(paper).values()), loss=loss(0.9))
+    assert omitted_rows(stress, paper, suggested_claims(stress, paper)) == []
 
 
 def test_rest_in_one_row_excludes_all(paper):

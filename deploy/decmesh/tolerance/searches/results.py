@@ -230,6 +230,8 @@ class StressResult(NamedTuple):
     """False if the time limit or Ctrl-C stopped the test. The results are then provisional."""
     suggested_claims: dict[str, str] = {}  # noqa: RUF012 - a test returns its own dictionary
     """The `[tolerate]` table that these results support. Only a test of the claims confirms it."""
+    omitted_claims: Sequence[str] = ()
+    """The rows that this table omits, with one line for each reason."""
 
     @property
     def has_findings(self) -> bool:

@@ -283,6 +283,7 @@ def _suggested_claims(result: StressResult) -> Iterator[Block]:
     if result.suggested_claims:
         yield Remark(suggested_table.MARGIN_NOTE)
         yield Listing(suggested_table.table_text(result.suggested_claims))
+        yield from map(Remark, result.omitted_claims)
         yield Remark(suggested_table.ADVICE)
 
 

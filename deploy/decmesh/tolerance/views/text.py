@@ -178,6 +178,7 @@ def _suggested_claims(result: StressResult) -> Iterator[Part]:
         yield ""
         yield from suggested_table.table_text(result.suggested_claims).splitlines()
         yield ""
+        yield from result.omitted_claims
         yield suggested_table.ADVICE
     elif result.tolerance and result.complete:
         yield suggested_table.NO_TABLE
