@@ -67,7 +67,7 @@ def connect(
 ) -> Connection:
     """Connect to a robot that runs in real processes, and wait for it if it is yet to start.
 
-    `rig` selects one of several robots as `--rig` does: by base port, scenario, run folder,
+    `rig` selects one of several robots as `--rig` does: by base port, scenario name, run folder,
     HOST:PORT or keys folder. Raises `FailedError` if several match, or if none has started after
     `timeout_s`.
     """

@@ -34,7 +34,7 @@ def board(
     ] = None,
     settings: SetOption = None,
     rig: Annotated[
-        Text, typer.Option(help="Select a local plant by base port, scenario or run folder.")
+        Text, typer.Option(help="Select a local plant by base port, scenario name or run folder.")
     ] = None,
     module: Annotated[
         Text, typer.Option(metavar="FILE", help="Module to attach, if the joint is a socket.")

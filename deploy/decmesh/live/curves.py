@@ -48,7 +48,7 @@ def curves(
 ) -> list[Curves]:
     """Return the plots with their line names.
 
-    In realtime no frame is due in a fixed tick, so missed deadlines replace packet loss.
+    In realtime no frame is due in a fixed tick, so missed deadlines replace frame loss.
     """
     if two_legs:
         segments, joints = [*map(_segment_label, segments)], [*map(_short, joints)]
@@ -66,7 +66,7 @@ def curves(
         link_names = [
             f"{links[index][0]} → {links[index][1]}" for index in plotted_indices(len(links))
         ]
-        plots.append(Curves("Packet loss", "%", link_names))
+        plots.append(Curves("Frame loss", "%", link_names))
     if len(bus_lines) > 1:
         names = [bus_lines[index] for index in plotted_indices(len(bus_lines))]
         plots.append(Curves("Bus load", "%", [*map(_short_sides, names)] if two_legs else names))

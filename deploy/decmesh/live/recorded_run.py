@@ -55,7 +55,7 @@ from protocol.robot.states import State
 from protocol.robot.structure import all_pairs
 
 LOSS_TICKS_MAX = 100
-"""Packet loss is averaged over at most this many ticks, so that a single loss stays visible."""
+"""Frame loss is averaged over at most this many ticks, so that a single loss stays visible."""
 LOSS_BINS = 100
 """Shorter windows would turn random loss into a block of lines from 0 to 100 %."""
 EVENTS_MAX = 1000

@@ -5,8 +5,12 @@ from pathlib import Path
 
 
 def loss_label(loss: float) -> str:
-    """Format a share as a percentage, rounding only floating-point noise."""
-    return f"{100.0 * loss:.15g}%"
+    """Format a share as a percentage, or as itself if that would need an exponent.
+
+    Only floating-point noise is rounded.
+    """
+    percentage = f"{100.0 * loss:.15g}%"
+    return f"{loss:.15g}" if "e" in percentage else percentage
 
 
 def distinct_labels(values: Iterable[float], decimals: int) -> list[str]:

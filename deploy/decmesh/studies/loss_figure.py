@@ -51,7 +51,7 @@ def loss_figure(groups: Sequence[StudyGroup], stem: Path) -> list[Path]:
             figure.text(0.075, 0.005, "   ".join(mark_legend(groups)), color=INK, size=6.5)
         for axes in figure.axes:
             last = float(LOSSES[-1])
-            axes.set(xlabel="Packet loss on every link", xlim=(-0.015, last + 0.015))
+            axes.set(xlabel="Frame loss on every link", xlim=(-0.015, last + 0.015))
             axes.xaxis.set_major_formatter(PercentFormatter(1.0))
         return save_figure(figure, stem)
 

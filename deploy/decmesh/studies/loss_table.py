@@ -16,7 +16,7 @@ def loss_table(groups: Sequence[StudyGroup]) -> Table:
     """Tabulate the means of each combination of loss and R."""
     table = Table(
         box=box.SIMPLE_HEAD,
-        title="Effect of packet loss on every link",
+        title="Effect of frame loss on every link",
         caption="\n".join((_LEGEND, *mark_legend(groups))),
         caption_justify="left",
         title_style="bold",

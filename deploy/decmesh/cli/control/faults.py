@@ -33,7 +33,7 @@ RigOption = Annotated[
     str | None,
     typer.Option(
         "--rig",
-        help="Select a robot by base port, scenario, run folder, HOST:PORT or keys folder.",
+        help="Select a robot by base port, scenario name, run folder, HOST:PORT or keys folder.",
     ),
 ]
 LinkArgument = Annotated[

@@ -6,7 +6,7 @@ const PLOT_HEIGHT_MIN_PX = 100;
 // The button of each plot by its title. The last plots are the first to make room.
 const LABELS = new Map([
   ["Segment angles", "Angles"],
-  ["Packet loss", "Loss"],
+  ["Frame loss", "Loss"],
   ["Deadlines missed", "Deadlines"],
   ["Joint torques", "Torques"],
   ["Bus load", "Bus"],

@@ -76,7 +76,7 @@ def limits(runs: Sequence[Strips]) -> Limits:
 
 
 def strips(run: Strips, shared: Limits) -> Figure:
-    """Draw the strips: enabled boards, w, rounds, packet loss, support, motors and events."""
+    """Draw the strips: enabled boards, w, rounds, frame loss, support, motors and events."""
     trajectory = run.recording.trajectory
     boards = trajectory.torques_nm.shape[1]
     lanes = lane_names(run.spans)
@@ -287,7 +287,7 @@ def _draw_missed(axes: Axes, run: Strips, limits_s: tuple[float, float]) -> None
     axes.set_xlim(limits_s)
     _label_rows(axes, [*map(_link_name(run), pairs)])
     axes.set_ylim(-0.5, len(pairs) - 0.5)
-    _title(axes, "Packet loss (light grey: 0 %, black: 100 %, white: board absent)")
+    _title(axes, "Frame loss (light grey: 0 %, black: 100 %, white: board absent)")
 
 
 def _draw_support(axes: Axes, support: Floats, run: Trajectory) -> None:

@@ -97,7 +97,7 @@ def _indices(runs: Sequence[ReportedRun]) -> PageTable:
 
 
 def elections(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
-    """Build the section on enabled boards, w, rounds, packet loss and faults over time."""
+    """Build the section on enabled boards, w, rounds, frame loss and faults over time."""
     strip_data = {run: Strips(run.recording, run.epochs, run.analysis.spans) for run in runs}
     shared_limits = limits(list(strip_data.values()))
     over_time = pictures.add_per_run(
@@ -107,7 +107,7 @@ def elections(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         title="Elections over time",
         reading=(
             "All panels share the time axis. A mark in the top row is an election with no winner "
-            "or several. To find its cause, look at the urgencies w, rounds, packet loss and "
+            "or several. To find its cause, look at the urgencies w, rounds, frame loss and "
             "injected faults below it. In long runs, a pale bar applies to part of its interval."
         ),
         wide=True,

@@ -97,7 +97,7 @@ def _network(
         lambda run: strips(data[run], shared),
         title="All links and boards over time",
         reading=(
-            "Packet loss on every link, and the faults and states of all boards. The link between "
+            "Frame loss on every link, and the faults and states of all boards. The link between "
             f"{left} and {right} carries no votes; over it, the ankle of a degraded leg follows "
             "the healthy one. The Links section counts its frames."
         ),

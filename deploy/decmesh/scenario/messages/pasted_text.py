@@ -48,6 +48,8 @@ _TOKEN = re.compile(
 _FENCED = re.compile(r"(\s*+)```\w*+(.*\n)```\s*+", re.DOTALL)
 """A whole file inside a Markdown code fence."""
 _ERROR_LINE = re.compile(r"\(at line (\d+),")
+_SPACED_KEY = re.compile(r"(?:^|[{,])\s*+(?:[\w-]++\.)*([\w-]++(?:[ \t]++[\w.*?-]++)+)\s*+=")
+"""An unquoted key with spaces, such as that of the claim `unplug ankle`."""
 
 
 def plain_syntax(text: str) -> str:
@@ -70,7 +72,7 @@ def _plain_token(token: re.Match[str]) -> str:
 
 
 def parse_pasted(text: str) -> dict[str, Any]:
-    """Parse TOML after `plain_syntax`. Raises ValueError, naming a suspect character if any."""
+    """Parse TOML after `plain_syntax`. Raises ValueError, with the fix if it is known."""
     if fenced := _FENCED.fullmatch(text):
         text = fenced[1] + fenced[2]
     try:
@@ -80,6 +82,10 @@ def parse_pasted(text: str) -> dict[str, Any]:
         number = int(match[1]) if match else text.rstrip("\n").count("\n") + 1
         if suspect := _suspect(text, number):
             raise ValueError(f"{error}; line {number} contains {suspect}") from error
+        line = "".join(plain_syntax(text).split("\n")[number - 1 : number])
+        if str(error).startswith("Expected '='") and (key := _SPACED_KEY.search(line)):
+            fix = f'a key with a space needs quotes: write "{key[1]:.80}" = ...'
+            raise ValueError(f"{error}; {fix}") from error
         raise
 
 

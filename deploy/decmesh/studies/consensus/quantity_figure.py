@@ -59,7 +59,7 @@ class Setting(NamedTuple):
 
 
 BOARDS = Setting("Boards", lambda row: row.boards, "{:.0f}".format, "{} boards")
-LOSS = Setting("Packet loss", lambda row: row.loss, loss_label, "{} loss")
+LOSS = Setting("Frame loss", lambda row: row.loss, loss_label, "{} loss")
 ROUNDS = Setting("Rounds per election, R", lambda row: row.rounds, "{:.0f}".format, "R = {}")
 
 

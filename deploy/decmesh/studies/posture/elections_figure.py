@@ -115,7 +115,7 @@ def _draw_legend(figure: Figure, losses: Sequence[float]) -> None:
     add_legend(
         figure,
         [*handles, Line2D([], [], **BASELINE_STYLE)],
-        [*(f"{loss_label(loss)} packet loss" for loss in losses), "original, without elections"],
+        [*(f"{loss_label(loss)} frame loss" for loss in losses), "original, without elections"],
         loc="upper left",
         bbox_to_anchor=(0.082, 1.0),
         ncols=len(losses) + 1,

@@ -20,7 +20,7 @@ HEADINGS = ("rms", "diff", "coh")
 
 def elections_table(rows: Sequence[ElectionSway]) -> Table:
     """Tabulate the means of each T_e and loss, with body sway and trunk side by side."""
-    table = titled_table("Effect of election period and packet loss on a moving support")
+    table = titled_table("Effect of election period and frame loss on a moving support")
     angles = [f"{angle}\n{heading}" for angle in ("body", "trunk") for heading in HEADINGS]
     falls = any(row.fell for row in rows)
     if any(row.partial for row in rows):

@@ -142,3 +142,14 @@ def test_pasted_keys_of_settings() -> None:
 def test_an_ambiguous_character_in_a_setting_is_named(setting: str, code: str) -> None:
     with pytest.raises(ScenarioError, match=rf"U\+{code}"):
         load("paper", [setting])
+
+
+@pytest.mark.parametrize("key", ["unplug ankle", "cut ankle-knee", "sensor *.imu"])
+@pytest.mark.parametrize(
+    "text", ['[tolerate]\n{} = "1s"', 'tolerate.{}="1s"', 'tolerate = {{cut = "1s", {} = "1s"}}']
+)
+def test_an_unquoted_key_with_a_space_gets_its_fix(text: str, key: str) -> None:
+    with pytest.raises(ValueError, match="needs quotes") as error:
+        parse_pasted(text.format(key))
+    assert f'"{key}" =' in str(error.value)
+    assert key in parse_pasted(text.format(f'"{key}"'))["tolerate"]

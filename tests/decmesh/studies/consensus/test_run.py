@@ -165,9 +165,9 @@ def test_loss_is_the_x_axis_if_it_has_more_values_than_the_size(
     one_size = [row for row in summaries if row.boards == size]
     over_loss = consensus_figure(one_size, tmp_path / "b")[0].read_text(encoding="utf-8")
     over_boards = figure[0].read_text(encoding="utf-8")
-    assert "<!-- Packet loss -->" in over_loss
+    assert "<!-- Frame loss -->" in over_loss
     assert f"<!-- {size} boards -->" in over_loss
-    assert "<!-- Packet loss -->" not in over_boards
+    assert "<!-- Frame loss -->" not in over_boards
 
 
 @pytest.mark.slow

@@ -80,7 +80,7 @@ def exact_drawing(rows: Sequence[ExactRow]) -> Figure:
             if any(row.probability_min == 0.0 for row in outcomes[outcome]):
                 axes.axhline(zero, color=PALE, linewidth=0.6, zorder=0)
         measured_axis(panels[-1], (row.loss for row in network), _label, always_log=True)
-        panels[-1].set_xlabel("Packet loss")
+        panels[-1].set_xlabel("Frame loss")
     return figure
 
 
