@@ -86,7 +86,7 @@ def counterexamples(results: Sequence[ExactResult]) -> list[Counterexample]:
         case = result.case
         protocol = case.variant.protocol.name.rpartition(":")[2]
         for outcome, searched in result.outcomes.items():
-            if examples := smallest_examples(searched):
+            if examples := (searched.sampled,) if searched.sampled else smallest_examples(searched):
                 stem = re.sub(r"[^a-z0-9]+", "-", f"{outcome} {protocol} r{case.rounds}".lower())
                 names[stem] += 1
                 name = f"{stem}.toml" if names[stem] == 1 else f"{stem}-{names[stem]}.toml"
@@ -181,7 +181,7 @@ def _scenario_text(
     tables = {
         "format": CURRENT_FORMAT,
         "extends": "paper",
-        "description": f"The fewest lost frames that end the first election with {outcome}.",
+        "description": f"The first election ends with {outcome}.",
         "require": [REQUIREMENTS[outcome]],
         "run": {"duration_s": period_ticks / TICKS_PER_S, "seed": case.seed},
         "election": election,

@@ -6,6 +6,7 @@ from typing import NamedTuple
 from decmesh.failure import FailedError
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.budget import BOARDS_MAX, check_size
+from decmesh.studies.consensus.exact.other_values import with_other_values
 from decmesh.studies.consensus.exact.results import ExactResult
 from decmesh.studies.consensus.exact.search import search
 from decmesh.studies.consensus.graphs import GRAPHS
@@ -55,7 +56,8 @@ def search_case(
 ) -> ExactResult:
     """Search one case. Raises `FailedError` if its rule fails or cannot be searched."""
     try:
-        return search(case, plan.losses, burst_ticks=plan.burst_ticks, advance=advance)
+        result = search(case, plan.losses, burst_ticks=plan.burst_ticks, advance=advance)
+        return with_other_values(result)
     except ProtocolFailedError as error:
         raise FailedError(ExitCode.FAULTED, str(error)) from error
     except ValueError as error:

@@ -95,6 +95,8 @@ class OutcomeResult(NamedTuple):
     """One for each requested loss, with distinct urgencies."""
     later: Example | None = None
     """A smallest pattern in a later election, if the rule reads the previous one's result."""
+    sampled: Example | None = None
+    """A pattern with other urgencies, if the search found none. A smaller one may exist."""
 
 
 class Scope(NamedTuple):

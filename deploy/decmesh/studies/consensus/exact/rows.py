@@ -11,11 +11,12 @@ from typing import NamedTuple
 
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.examples import pattern_lines, smallest_example
-from decmesh.studies.consensus.exact.results import ExactResult, Example, Failures, Scope
+from decmesh.studies.consensus.exact.results import ExactResult, Failures, OutcomeResult, Scope
 from decmesh.tabular.csv_file import write_csv_records
 
 CSV = "exact.csv"
 NEVER, NOT_AT_FIRST = "never", "not in the first election"
+NOT_WITH_THESE = "not with these urgencies"
 PERIOD_S = 0.1
 """The default of `election.period_s`."""
 
@@ -54,7 +55,7 @@ class ExactRow(NamedTuple):
     searched_losses: int
     """Patterns with up to so many lost frames were tried. It equals `frames` if all were."""
     pattern: str | None = None
-    """A smallest failing pattern, also if it needs a tie; None if none was found."""
+    """A smallest failing pattern, also if it needs a tie; else a sampled one, or None."""
 
 
 def rows_of(result: ExactResult) -> Iterator[ExactRow]:
@@ -62,7 +63,7 @@ def rows_of(result: ExactResult) -> Iterator[ExactRow]:
     case, scope, period = result.case, result.scope, period_s(result.case)
     burst_ms = result.burst_ticks and float(f"{result.burst_ticks * case.variant.ms(1):.12g}")
     for outcome, found in result.outcomes.items():
-        example = smallest_example(found)
+        example = smallest_example(found) or found.sampled
         for loss, mean, worst in found.risks:
             yield ExactRow(
                 graph=case.network,
@@ -73,8 +74,8 @@ def rows_of(result: ExactResult) -> Iterator[ExactRow]:
                 burst_ms=burst_ms,
                 outcome=outcome.value,
                 never=scope.is_complete and example is None and not scope.drifts,
-                fewest_lost=_fewest_lost(found.distinct, scope, found.later),
-                fewest_lost_if_tied=_fewest_lost(found.tied, scope, found.later),
+                fewest_lost=_fewest_lost(found.distinct, scope, found),
+                fewest_lost_if_tied=_fewest_lost(found.tied, scope, found),
                 probability=mean.high,
                 probability_min=mean.low,
                 worst_order=worst.high,
@@ -98,9 +99,11 @@ def write_csv(rows: Sequence[ExactRow], folder: Path) -> Path:
     return folder / CSV
 
 
-def _fewest_lost(failures: Failures, scope: Scope, later: Example | None) -> int | str:
+def _fewest_lost(failures: Failures, scope: Scope, found: OutcomeResult) -> int | str:
     if failures.fewest_lost is not None:
         return failures.fewest_lost
     if not scope.is_complete:
         return f"not with up to {scope.lost_max}"
-    return NOT_AT_FIRST if later or scope.drifts else NEVER
+    if found.sampled:
+        return NOT_WITH_THESE
+    return NOT_AT_FIRST if found.later or scope.drifts else NEVER

@@ -64,7 +64,7 @@ def _table(result: ExactResult) -> Table:
         first, *others = [row for row in rows if row.outcome == outcome]
         if result.scope.is_complete and found.distinct.example is None:
             loss = "any" if len(losses) > 1 else loss_label(first.loss)
-            fewest = str(first.fewest_lost).replace(" first", "\nfirst")
+            fewest = str(first.fewest_lost).replace(" first", "\nfirst").replace(" urg", "\nurg")
             table.add_row(outcome.value, fewest, loss, "0", "0", "-")
         else:
             table.add_row(outcome.value, str(first.fewest_lost), *_risk_cells(first))
@@ -74,6 +74,8 @@ def _table(result: ExactResult) -> Table:
             table.add_row("  with a tie", str(first.fewest_lost_if_tied), "", "-", "-", "-")
         if found.later and found.later == smallest_example(found):
             table.add_row("  later on", str(len(found.later.lost)), "", "-", "-", "-")
+        if found.sampled:
+            table.add_row("  with others", str(len(found.sampled.lost)), "", "-", "-", "-")
     if PlainConsole(width=2 * COLUMNS).measure(table).maximum > COLUMNS:
         table.columns[-1].width, table.columns[-1].no_wrap = len("≥ 1.0e100"), False
     return table
@@ -155,11 +157,12 @@ def _later_elections(scope: Scope) -> Iterator[str]:
 def _pattern(
     result: ExactResult, outcome: Outcome, scenario: Counterexample | None
 ) -> Iterator[str]:
-    example = smallest_example(result.outcomes[outcome]) if scenario is None else scenario.example
+    found = result.outcomes[outcome]
+    example = scenario.example if scenario else smallest_example(found) or found.sampled
     if example is None:
         return
     case, names = result.case, board_names(result.case)
-    yield f"\nSmallest pattern with {outcome}:"
+    yield f"\n{'Sampled' if found.sampled else 'Smallest'} pattern with {outcome}:"
     lines = [_joined_items(line) for line in pattern_lines(case, example)]
     lines += ["no frame is lost"] * (not example.lost)
     lines.append(f"enabled: {', '.join(names[n] for n in winners(case, example)) or 'no board'}")
@@ -191,6 +194,7 @@ def _scope(results: Sequence[ExactResult]) -> Iterator[str]:
         " lost, and no board restarts."
     )
     if any(result.case.variant.protocol.source for result in results):
+        yield "Other values are only sampled, so a failure with them can remain hidden."
         yield "State in files, clocks or libraries is detected only if it changes a replayed vote."
 
 
