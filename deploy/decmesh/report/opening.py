@@ -5,6 +5,7 @@ from dataclasses import replace
 from decmesh.metrics.failsafe import failsafe_summary, fallback_lines, state_lines
 from decmesh.metrics.injected.fault_log import faults_in_range
 from decmesh.metrics.injected.faults import fault_list
+from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.judging.verdict_text import main_reason, warning_lines
 from decmesh.metrics.network.redundancy import lost_redundancy, redundancy_lines
@@ -34,6 +35,9 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
     analysis = run.analysis
     reasons = analysis.judgement.counted(analysis.gate)
     extent = f"{run.start_s:.10g} to {run.end_s:.10g} s"
+    follow_up = analysis.follow_up or FollowUp(0.0)
+    if follow_up.simulated_s and not follow_up.obstacle:
+        extent += f", followed up for {follow_up.simulated_s:g} s"
     settings = f"{run.scenario.name}, seed {run.scenario.run.seed}, {MODES.get(run.mode, run.mode)}"
     trajectory = run.recording.trajectory
     failsafe = failsafe_summary(trajectory)
@@ -48,7 +52,11 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
         requirements=analysis.requirements,
         faults=fault_list(trajectory, faults_in_range(trajectory), FAULTS_MAX),
         degraded="; ".join(state_lines(failsafe)),
-        notes=[*fallback_lines(failsafe), *redundancy_lines(lost_redundancy(trajectory))],
+        notes=[
+            *fallback_lines(failsafe),
+            *redundancy_lines(lost_redundancy(trajectory)),
+            *(follow_up.notes or ()),
+        ],
         two_legs=run.two_legs,
     )
 

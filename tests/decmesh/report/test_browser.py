@@ -167,3 +167,15 @@ def test_a_laptop_shows_one_line_verdicts_and_keeps_the_contents_in_view(browser
     assert 0 < min(bottoms) < max(bottoms) < 680
     (text_left,) = browser.evaluate(boxes % ("h1", "left"))
     assert max(browser.evaluate(boxes % ("nav a", "right"))) < text_left
+
+
+def test_a_short_reason_is_beside_its_verdict(tmp_path: Path) -> None:
+    passed = composed(recording(run("paper", "run.duration_s=0.1")))[0]
+    assert passed.openings[0].reason == "the robot stood"
+    report = tmp_path / "report.html"
+    report.write_text(passed.html(), encoding="utf-8")
+    edge = "document.querySelector('%s').getBoundingClientRect().%s"
+    with Browser(tmp_path / "profile") as laptop:
+        laptop.open(report, 1366, 768)
+        reason_left = laptop.evaluate(edge % (".reason", "left"))
+        assert reason_left > laptop.evaluate(edge % (".result", "right"))

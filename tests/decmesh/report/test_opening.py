@@ -141,3 +141,20 @@ def test_an_incomplete_recording_is_not_good():
 
 def test_the_motion_legend_has_the_segment_names_of_the_scenario():
     assert list(segment_labels(run("paper", SHORT)).values()) == ["shank", "thigh", "trunk"]
+
+
+@pytest.mark.parametrize(
+    ("follow_up", "extent", "notes"),
+    [
+        (None, "0 to 1 s;", []),
+        ({"simulated_s": 80.0}, "0 to 1 s, followed up for 80 s;", []),
+        ({"simulated_s": 320.0, "notes": ["it sways"]}, "followed up for 320 s;", ["it sways"]),
+        ({"simulated_s": 20.0, "obstacle": "it hung"}, "0 to 1 s;", []),
+    ],
+)
+def test_the_verdict_has_the_length_and_notes_of_its_follow_up(follow_up, extent, notes):
+    stored = recording(run("paper", SHORT))
+    stored = replace(stored, facts=stored.facts | {"judging": {"follow_up": follow_up}})
+    result = opening(analyse_recording(stored, "folder"), several=False)
+    assert extent in result.origin
+    assert result.notes == notes
