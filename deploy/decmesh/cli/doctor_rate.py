@@ -41,9 +41,13 @@ def run_trial(rate_hz: float) -> Trial:
     settings = ["run.mode=realtime", f"realtime.rate_hz={rate_hz}", f"run.duration_s={DURATION_S}"]
     scenario = load("paper", [*settings, "rig.name=doctor"])
     with TemporaryDirectory(prefix="decmesh-") as folder:
-        watch = LaunchWatch(lambda _tick: None, lambda _line: None)
-        run(scenario, Path(folder), twin=False, watch=watch)
-        records = read_spool(Path(folder) / SPOOL).realtime
+        lines: list[str] = []
+        watch = LaunchWatch(lambda _tick: None, lines.append)
+        code = run(scenario, Path(folder), twin=False, watch=watch)
+        spool = Path(folder) / SPOOL
+        if not spool.exists():
+            raise ValueError(": ".join([f"the plant ended with code {code}", *lines[-1:]]))
+        records = read_spool(spool).realtime
     lag: dict[str, float] = next((record for board, record in records if board == PLANT), {})
     traces = (decode_trace_message(record) for board, record in records if board != PLANT)
     iterations = [

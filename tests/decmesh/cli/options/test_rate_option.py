@@ -61,3 +61,13 @@ def test_doctor_reports_only_a_rate_that_was_held(limit_hz, verdict, found):
     check = realtime_rate(lambda rate_hz: Trial(0.0 if rate_hz <= limit_hz else 0.5, diagnosis))
     assert check.verdict == verdict
     assert check.found.startswith(found)
+
+
+def test_doctor_reports_why_the_plant_of_a_trial_did_not_start(monkeypatch):
+    def failing_run(*_, watch, **__):
+        watch.on_line("plant: port 17700 is in use")
+        return 4
+
+    monkeypatch.setattr("decmesh.cli.doctor_rate.run", failing_run)
+    found = realtime_rate().found
+    assert found == "not measured: the plant ended with code 4: plant: port 17700 is in use"
