@@ -20,7 +20,7 @@ from decmesh.plots.figures import STYLE
 from decmesh.plots.measured_axis import measured_axis
 from decmesh.plots.panel_grid import panel_grid
 from decmesh.plots.text_size import wrapped
-from decmesh.studies.consensus.exact.rows import NEVER, NOT_AT_FIRST, ExactRow
+from decmesh.studies.consensus.exact.rows import NEVER, NOT_AT_FIRST, NOT_WITH_THESE, ExactRow
 from decmesh.studies.consensus.graphs import GRAPHS
 from decmesh.studies.figure_files import save_figure
 
@@ -36,6 +36,11 @@ PLAIN_FROM = 0.01
 """Smaller probabilities are written with a power of ten."""
 SUPERSCRIPTS = str.maketrans("-0123456789", "⁻⁰¹²³⁴⁵⁶⁷⁸⁹")
 BOUND: dict[str, Any] = {"marker": "_", "linestyle": ":", "linewidth": 0.8, "zorder": 1.0}
+DESCRIPTIONS = {
+    NEVER: "never with distinct urgencies",
+    NOT_AT_FIRST: NOT_AT_FIRST,
+    NOT_WITH_THESE: "found only with other urgencies",
+}
 FINDING: dict[str, Any] = {
     "ha": "right",
     "va": "bottom",
@@ -172,10 +177,8 @@ def _finding(row: ExactRow) -> str:
         return ""
     if isinstance(row.fewest_lost_if_tied, int):
         return "found only with equal urgencies"
-    if row.fewest_lost == NOT_AT_FIRST:
-        return NOT_AT_FIRST
-    if row.fewest_lost == NEVER:
-        return "never with distinct urgencies"
+    if row.fewest_lost in DESCRIPTIONS:
+        return DESCRIPTIONS[row.fewest_lost]
     return f"{row.fewest_lost} lost frame{'s' * (row.searched_losses != 1)}"
 
 
