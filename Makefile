@@ -118,6 +118,8 @@ VERSION_OF := -c 'import sys; print("%d.%d" % sys.version_info[:2])' 2>/dev/null
 IDENTITY_OF := -c 'import os, sys; print(os.path.realpath(sys.base_prefix), sys.version)' 2>/dev/null
 # Oldest first, because the newest Python is the last to get wheels.
 CANDIDATES := python3 $(addprefix python3.,11 12 13 14 15 16 17 18 19)
+# PYTHON is a shell command, which may begin by setting a variable such as PYENV_VERSION.
+CHOSEN := $(or $(PYTHON),"$$@")
 FAIL := fail() { echo "$$1" >&2; exit 1; }
 
 # An existing .venv can hold the user's own packages, so it is reported and never deleted.
@@ -128,7 +130,7 @@ check-venv:
 	version=$$($(BIN)/python $(VERSION_OF)) || fail "the Python of .venv does not start; $$fix"; \
 	$(BIN)/python $(NEW_ENOUGH) || fail ".venv has Python $$version, but decmesh needs 3.11 or newer; $$fix"; \
 	[ -e $(BIN)/pip ] || [ -e .venv/run ] || fail ".venv has no pip; $$fix"; \
-	[ $$# = 0 ] || [ "$$("$$@" $(IDENTITY_OF))" = "$$($(BIN)/python $(IDENTITY_OF))" ] || \
+	[ $$# = 0 ] || [ "$$($(CHOSEN) $(IDENTITY_OF))" = "$$($(BIN)/python $(IDENTITY_OF))" ] || \
 	  echo "PYTHON=$$* is not used, because .venv exists with another Python ($$version); to switch, $$fix" >&2
 
 # If no candidate is suitable, one that lacks only the venv module gives the most useful error.
@@ -143,12 +145,12 @@ check-venv:
 	  [ $$# != 0 ] || set -- python3; \
 	fi; \
 	need="decmesh needs Python 3.11 or newer; install it and run make again with PYTHON=/path/to/python"; \
-	version=$$("$$@" $(VERSION_OF)) || fail "cannot run $$*: $$need"; \
-	"$$@" $(NEW_ENOUGH) || fail "$$* is Python $$version, but $$need"; \
-	"$$@" $(HAS_VENV) || \
+	version=$$($(CHOSEN) $(VERSION_OF)) || fail "cannot run $$*: $$need"; \
+	$(CHOSEN) $(NEW_ENOUGH) || fail "$$* is Python $$version, but $$need"; \
+	$(CHOSEN) $(HAS_VENV) || \
 	  fail "$$* lacks the module venv or ensurepip; on Debian or Ubuntu, run 'sudo apt install python$$version-venv'"; \
 	echo "creating .venv with $$* (Python $$version)"; \
-	"$$@" -m venv .venv
+	$(CHOSEN) -m venv .venv
 
 .venv/run: .venv/bin/python requirements.lock pyproject.toml $(wildcard module_agent/c/*.[ch] module_agent/mcu/c/*.[ch] plant_server/body/c/*.[ch] plant_server/native/c/*.[ch] protocol/*/*.[ch])
 	@echo "installing the libraries and compiling the C extensions"

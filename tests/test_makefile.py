@@ -85,6 +85,14 @@ def test_an_explicit_python_is_not_replaced_silently(clone):
     assert "PYTHON=old is not used" in output
 
 
+def test_an_explicit_python_may_set_a_variable(clone):
+    add_python(clone / "bin/python3", 12)
+    for _ in ("new .venv", "existing .venv"):
+        code, output = make(clone, "PYTHON=PYENV_VERSION=3.12 python3")
+        assert code == 0
+        assert "not used" not in output
+
+
 @pytest.mark.parametrize(
     ("minor", "problem"), [(10, "has Python 3.10"), (12, "has no pip"), (None, "does not start")]
 )
