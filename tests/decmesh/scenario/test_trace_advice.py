@@ -59,6 +59,7 @@ def test_a_complete_log_gets_no_advice(text):
     ("text", "caveat", "command"),
     [
         (fping(), "no summary", "2>&1"),
+        (fping().split("\n", 10)[-1], "starts at request 10", "2>&1"),
         (fping(10, {3, 4}) + totals(30, 28), "timeout of about 10 ms", "-t 500"),
         (fping(200, {3}, 150.0) + totals(30, 29), "timeout of about 200 ms", "-t 500"),
         ("$ fping -q -C 6 -p 20 a\n" + ROW, "timeout of about 20 ms", "-t 500"),
@@ -69,7 +70,7 @@ def test_a_complete_log_gets_no_advice(text):
         (LINUX + reply(1, 50) + reply(2, 50) + summary(6, 2, 50), "last replies", "-c 1500"),
         ("TIMEOUT seq=0\n8 bytes: seq=1 rtt=9µs", "outage of 1 s", "ping -D"),
     ],
-    ids=range(10),
+    ids=range(11),
 )
 def test_advice_gives_the_doubt_and_the_command(text, caveat, command):
     (advice,) = read(text).advice
@@ -100,6 +101,14 @@ def test_the_first_of_two_replies_counts(stamped, transmitted):
 def test_a_second_run_is_not_a_series_of_duplicates(stamped):
     with pytest.raises(ResolutionError, match=r"line 31.*one run"):
         read(fping(stamped=stamped) + fping(round_trip_ms=3.0, start_s=5, stamped=stamped))
+
+
+def test_a_reply_after_the_summary_starts_a_second_run():
+    """Both runs are shorter than a round trip, and the second one's losses must not vanish."""
+    first = fping(round_trip_ms=40.0, stamped=False) + totals(30, 30)
+    second = fping(500, range(1, 30), 41.0, stamped=False) + totals(30, 1)
+    with pytest.raises(ResolutionError, match=r"line 32.*one run"):
+        read(first + second)
 
 
 @pytest.mark.parametrize(
@@ -156,3 +165,19 @@ def test_an_unknown_language_gets_the_fix(text):
 def test_a_damaged_english_log_is_not_blamed_on_its_language():
     with pytest.raises(ResolutionError, match=r"time=1\.5 ms$"):
         read(reply(1, "x"))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "ping: connect: Network is unreachable\n",
+        LINUX,
+        LINUX + "ping: sendmsg: No buffer space available\n",
+        "when,host,lag\n0,robot (10.0.0.2),1\n",
+    ],
+    ids=range(4),
+)
+def test_other_english_files_are_not_blamed_on_their_language(text):
+    with pytest.raises(ResolutionError) as error:
+        read(text)
+    assert "LC_ALL" not in str(error.value)

@@ -30,6 +30,7 @@ _MINUS_ONE = re.compile(r"\(1(?:[.,]0*)?\)|1(?:[.,]0*)?-|[-\u2212]1(?:[.,]0*)? ?
 """The spellings that are not plain numbers: (1), 1- and -1 ms."""
 _ADDRESS = re.compile(r"\(\d{1,3}(?:\.\d{1,3}){3}\)|\d\(\d+\)")
 """As in the header of ping, in any language."""
+_DELIMITER = "[,;|\t]"
 _ROUND_TRIP = re.compile("rtt|round_?trip|ping")
 _PERCENT = re.compile("%|percent|pct", re.IGNORECASE)
 
@@ -97,10 +98,11 @@ def _unknown_header(text: str, choice: DelayColumn) -> TableError:
     expected = "the output of ping, fping or z_ping, or CSV with a header like time_s,delay_ms"
     if not lines:
         return TableError(f"the file is empty; expected {expected}")
-    if any(_ADDRESS.search(line.text[:200]) for line in lines):
+    is_table = re.search(_DELIMITER, lines[0].text)
+    if not is_table and any(_ADDRESS.search(line.text[:200]) for line in lines):
         expected += IN_ENGLISH
     timed = (
-        line for line in lines if TIMES.keys() & map(column_key, re.split("[,;|\t]", line.text))
+        line for line in lines if TIMES.keys() & map(column_key, re.split(_DELIMITER, line.text))
     )
     header = repr(next(timed, lines[0]).text.strip()[:200])
     if choice.name is not None:

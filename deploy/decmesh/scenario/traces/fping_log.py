@@ -45,6 +45,8 @@ class _Log:
 
     hosts: dict[str, None] = field(default_factory=dict)
     count: int = 0
+    first: int | None = None
+    """The lowest request that has a line."""
     round_trips_ms: dict[int, float] = field(default_factory=dict)
     sent_s: dict[int, float] = field(default_factory=dict)
     totals: tuple[int, int] | None = None
@@ -96,6 +98,11 @@ class _Log:
         """Yield each reason why the log can hide an outage, or show a false one."""
         if not (self.totals or self.has_row):
             yield f"{NO_SUMMARY} (fping prints it on standard error)"
+            if self.first:
+                yield (
+                    f"it starts at request {self.first:,}, so the earlier ones count as lost, even"
+                    " if their lines were only removed"
+                )
         if len(self.round_trips_ms) == self.count:
             return
         slowest_s = max(self.round_trips_ms.values()) / 1e3
@@ -116,6 +123,7 @@ class _Log:
     def _add_request(self, line: TextLine, request: re.Match[str], time_s: float | None) -> None:
         index = int(request[2])
         self.count = max(self.count, index + 1)
+        self.first = index if self.first is None else min(self.first, index)
         if not request[3]:
             self.last_failure_s = time_s  # Requests that are still open at the end are omitted.
             if time_s is not None:
@@ -131,7 +139,7 @@ class _Log:
 
     def _is_duplicate(self, index: int, round_trip_ms: float, time_s: float | None) -> bool:
         """Distinguish a second reply from a second run: it answers the same request, but later."""
-        if round_trip_ms < self.round_trips_ms[index]:
+        if self.totals or self.has_row or round_trip_ms < self.round_trips_ms[index]:
             return False
         if time_s is not None and index in self.sent_s:
             return abs(time_s - round_trip_ms / 1e3 - self.sent_s[index]) <= STAMP_ERROR_S

@@ -30,6 +30,7 @@ _ELAPSED = re.compile(rf"(\d{{1,12}}){_MS}")
 _INTERVAL_OPTION = re.compile(rf"\bping6? (?:.* )?-[46DOn]*i ?({NUMBER}|\.\d{{1,9}})(?!\S)")
 _SEND_ERROR = re.compile(r"\bping6?: (?:sendmsg|sendto|[Ll]ocal error)\b")
 _NO_ROUTE = re.compile(r"^ping6?: connect: ")
+_OWN_ERROR = re.compile(r"ping6?: ")
 _ENGLISH = re.compile("bytes from|Reply from|Request time|Unreachable|packets transmitted")
 _DAMAGED = re.compile("BAD CHECKSUM|truncated")
 _DIAGNOSTIC = re.compile(
@@ -149,8 +150,10 @@ def parse_ping_log(lines: Sequence[TextLine]) -> Trace:
     for line in lines:
         log.add(line)
     if not log.round_trips_ms:
+        texts = filter(None, (line.text[:LINE_LENGTH_MAX].strip() for line in lines))
         problem = "the log has no reply; ping a host that answers, without -q or -f"
-        raise TableError(problem + log.language_fix)
+        is_understood = all(_HEADER.search(text) or _OWN_ERROR.match(text) for text in texts)
+        raise TableError(problem + ("" if is_understood else log.language_fix))
     numbers, interval_s, elapsed_s = log.numbers(), log.interval_s, log.elapsed_s
     if log.transmitted and log.is_whole:
         notes += summary_notes(log.transmitted, log.received, len(numbers), len(log.round_trips_ms))
