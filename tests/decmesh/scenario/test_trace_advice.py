@@ -47,7 +47,7 @@ def totals(transmitted, received):
         fping() + totals(300, 30),
         fping() + "a :" + " 2.0" * 30,
         LINUX + replies(1, 0) + summary(100, 100, 990),
-        LINUX + replies(1, 0) + summary(101, 100, 1000),
+        LINUX + replies(1, 0) + summary(102, 100, 1010),
     ],
     ids=range(8),
 )
@@ -69,9 +69,10 @@ def test_a_complete_log_gets_no_advice(text):
         (replies(1, 0), "no summary", "-c 1500"),
         (LINUX + replies(1, None) + summary(100, 100, 1980), "taken as 20 ms", "ping -D"),
         (LINUX + reply(1, 50) + reply(2, 50) + summary(6, 2, 50), "last replies", "-c 1500"),
+        (LINUX + replies(1, 0) + summary(101, 100, 1000), "last replies", "-c 1500"),
         ("TIMEOUT seq=0\n8 bytes: seq=1 rtt=9µs", "outage of 1 s", "ping -D"),
     ],
-    ids=range(11),
+    ids=range(12),
 )
 def test_advice_gives_the_doubt_and_the_command(text, caveat, command):
     (advice,) = read(text).advice

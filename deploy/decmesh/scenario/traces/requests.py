@@ -80,8 +80,13 @@ def request_trace(requests: Requests, notes: list[str], caveats: list[str]) -> T
 
 
 def _ends_in_flight(requests: Requests, times_s: list[float]) -> bool:
-    """Return whether the losses at the end are too recent for a reply, as after Ctrl-C or -w."""
+    """Return whether the losses at the end are too recent for a reply, as after Ctrl-C or -w.
+
+    The last request can be so at any interval, which is likely if the log has no other loss.
+    """
     last = max(requests.round_trips_ms)
+    if last + 1 == requests.numbers[-1] and len(requests.round_trips_ms) == len(times_s) - 1:
+        return True
     lost_s = times_s[-1] - times_s[last - requests.numbers.start]
     return 0.0 < lost_s <= LATE_FACTOR * requests.round_trips_ms[last] / 1e3
 
