@@ -32,3 +32,29 @@ def test_only_an_import_from_the_working_folder_gets_a_note(
     notes = prepare(str(laws / "robot.toml"), [], TEST).notes
     start = "my_law.py imports my_gains from the working folder"
     assert [note.startswith(start) for note in notes] == [True] * has_note
+
+
+@pytest.mark.parametrize(
+    ("imports", "is_on_python_path"),
+    [
+        ("if __name__ == '__main__':\n    import my_gains", False),
+        ("def plot():\n    import my_gains", False),
+        ("import sys\nsys.path.append({root!r})\nimport my_gains", False),
+        ("try:\n    import my_logs\nexcept ImportError:\n    pass", False),
+        ("import my_gains", True),
+    ],
+    ids=["script", "function", "sys.path", "data folder", "PYTHONPATH"],
+)
+def test_a_class_that_runs_from_any_folder_gets_no_note(
+    tmp_path, monkeypatch, imports, is_on_python_path
+):
+    (laws := tmp_path / "laws").mkdir()
+    source = LAW.replace("from my_gains import KP", imports.format(root=str(tmp_path)))
+    (laws / "my_law.py").write_text(source)
+    (laws / "robot.toml").write_text('extends = "paper"\nboard.knee.controller = "my_law:Law"\n')
+    (tmp_path / "my_gains.py").write_text("KP = 60")
+    (tmp_path / "my_logs").mkdir()
+    monkeypatch.chdir(tmp_path)
+    if is_on_python_path:
+        monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    assert not prepare(str(laws / "robot.toml"), [], TEST).notes
