@@ -58,7 +58,6 @@ def explain(
 
     Example: decmesh explain runs/storm-20260101-120000
     """
-    from decmesh.scenario.reading import available
     from decmesh.tolerance.explanation.spare_cables import try_spare_cables
     from decmesh.tolerance.explanation.text import NO_FAILURE, Explanation
 
@@ -67,8 +66,7 @@ def explain(
     retain_freed_memory()
     path = run or latest_run()
     note_missing_results(path)
-    is_built_in = not path.exists() and str(path) in available(emulated=True)
-    if is_built_in or path.suffix.lower() == ".toml":
+    if _is_scenario(path):
         outcome, failed, difference = _scenario(path)
         default = RUNS / f"{path.stem}-{FILE_NAME}"
     else:
@@ -103,6 +101,14 @@ def explain(
         count = sum(map(bool, search.outcomes.values()))
         print(f"Smallest failing scenario, from {count} run{'s' * (count != 1)}: {target}")
     _log_usage(failed)
+
+
+def _is_scenario(path: Path) -> bool:
+    """Return whether the argument names a scenario instead of a recording."""
+    from decmesh.scenario.reading import available
+
+    is_built_in = not path.exists() and str(path) in available(emulated=True)
+    return is_built_in or path.suffix.lower() == ".toml"
 
 
 def _print_verdict(outcome: "Outcome", notes: list[str]) -> None:
