@@ -22,7 +22,7 @@ from tests.bench.job import JobSetup, job_figures
 from tests.bench.registry import BASELINE, Contender, Figures, Group, Ratio, Settings
 from tests.bench.systems import ZENOH_DEFAULT, ZENOH_TUNED, ZENOH_UNPINNED, System, run_job
 
-OFF, ON = "decmesh in processes, recording off", "decmesh in processes, everything on"
+OFF, ON = "decmesh in processes, recording off", "decmesh in processes, recorded"
 IN_PYTHON = "decmesh in processes, recording off, boards in Python"
 
 
@@ -125,26 +125,20 @@ def group(settings: Settings) -> Group:
             *([baseline] if settings.baseline else []),
         ],
         [
-            Ratio(
-                "recording off, of bare Zenoh as it comes", OFF, ZENOH_DEFAULT.name, "ticks_per_s"
-            ),
+            Ratio("recording off, of bare Zenoh, default", OFF, ZENOH_DEFAULT.name, "ticks_per_s"),
             Ratio(
                 f"recording off, of {ZENOH_UNPINNED.name}", OFF, ZENOH_UNPINNED.name, "ticks_per_s"
             ),
-            Ratio(
-                "recording off, of bare Zenoh, our settings", OFF, ZENOH_TUNED.name, "ticks_per_s"
-            ),
+            Ratio("recording off, of bare Zenoh, tuned", OFF, ZENOH_TUNED.name, "ticks_per_s"),
             Ratio("boards in C, of boards in Python", OFF, IN_PYTHON, "ticks_per_s"),
+            Ratio("recorded, of bare Zenoh, tuned", ON, ZENOH_TUNED.name, "ticks_per_s"),
+            Ratio("recorded, of recording off", ON, OFF, "ticks_per_s"),
             Ratio(
-                "everything on, of bare Zenoh, our settings", ON, ZENOH_TUNED.name, "ticks_per_s"
-            ),
-            Ratio("everything on, of recording off", ON, OFF, "ticks_per_s"),
-            Ratio(
-                "baseline, everything on, of bare Zenoh, our settings",
+                "baseline, recorded, of bare Zenoh, tuned",
                 baseline.name,
                 ZENOH_TUNED.name,
                 "ticks_per_s",
             ),
-            Ratio("everything on, of baseline (goal: 1)", ON, baseline.name, "ticks_per_s"),
+            Ratio("recorded, of baseline (goal: 1)", ON, baseline.name, "ticks_per_s"),
         ],
     )

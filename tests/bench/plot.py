@@ -63,9 +63,9 @@ def _growth(panel: Axes, groups: list[GroupResult]) -> None:
         medians = [cost.median for cost in costs]
         bars = [[m - c.low for m, c in zip(medians, costs, strict=True)]]
         bars.append([c.high - m for m, c in zip(medians, costs, strict=True)])
-        label = "in one process" if "twin" in group.title else "a process each"
+        label = "one process, CPU time" if "twin" in group.title else "a process each, wall time"
         panel.errorbar(boards, medians, yerr=bars, fmt=style, label=label, capsize=3)
-    panel.set_xscale("log")
+    _log_x_axis(panel)
     panel.set_ylim(bottom=0.0)
     panel.set_xlabel("boards")
     panel.set_ylabel("per board and tick, µs")
@@ -73,11 +73,11 @@ def _growth(panel: Axes, groups: list[GroupResult]) -> None:
 
 
 def _engines(panel: Axes, groups: list[GroupResult]) -> None:
-    """Plot each engine's cost per tick."""
+    """Plot each engine's cost per tick as a dot, because a logarithmic axis has no zero for bars."""
     (group,) = groups
     entries = sorted(group.entries.items(), key=lambda item: -item[1].spread("us_per_tick").median)
     costs = [entry.spread("us_per_tick").median for _, entry in entries]
-    panel.barh(range(len(entries)), costs, color=[_colour(name) for name, _ in entries])
+    panel.scatter(costs, range(len(entries)), color=[_colour(name) for name, _ in entries])
     panel.set_yticks(range(len(entries)), [name for name, _ in entries], fontsize=8)
     _log_x_axis(panel)
     panel.set_xlabel("the body alone, µs per tick")

@@ -48,15 +48,15 @@ class System(NamedTuple):
             return None
 
 
-ZENOH_DEFAULT = System("bare Zenoh as it comes", "bare_zenoh", "eclipse-zenoh")
+ZENOH_DEFAULT = System("bare Zenoh, default", "bare_zenoh", "eclipse-zenoh")
 ZENOH_UNPINNED = System(
-    "bare Zenoh, our settings, on any core",
+    "bare Zenoh, tuned, on any core",
     "bare_zenoh",
     "eclipse-zenoh",
     options={"tuned": True},
 )
 ZENOH_TUNED = System(
-    "bare Zenoh, our settings",
+    "bare Zenoh, tuned",
     "bare_zenoh",
     "eclipse-zenoh",
     options={"tuned": True, "cores": "as-run"},
@@ -64,7 +64,7 @@ ZENOH_TUNED = System(
 SYSTEMS = [
     System("Unix sockets", "unix_sockets"),
     System("shared memory, semaphores", "shared_memory"),
-    System("pyzmq ipc", "zeromq", "pyzmq"),
+    System("ZeroMQ, ipc", "zeromq", "pyzmq"),
     System("LCM", "lcm_multicast", "lcm"),
     System("CycloneDDS", "cyclone_dds", "cyclonedds"),
     System("MQTT, mosquitto", "mqtt", "paho-mqtt", "mosquitto"),
