@@ -73,7 +73,7 @@ def _growth(panel: Axes, groups: list[GroupResult]) -> None:
 
 
 def _engines(panel: Axes, groups: list[GroupResult]) -> None:
-    """Plot each engine's cost per tick as a dot, because a logarithmic axis has no zero for bars."""
+    """Plot each engine's cost per tick as a dot: a logarithmic axis has no zero for bars."""
     (group,) = groups
     entries = sorted(group.entries.items(), key=lambda item: -item[1].spread("us_per_tick").median)
     costs = [entry.spread("us_per_tick").median for _, entry in entries]
