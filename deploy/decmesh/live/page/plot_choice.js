@@ -52,10 +52,13 @@ export class PlotChoice {
     if (!this.automatic || (layout === this.fitted && area.scrollHeight <= area.clientHeight)) return;
     this.fitted = layout;
     const [first, ...others] = this.plots.toSorted((a, b) => rank(a) - rank(b));
+    // A scrollbar would wrap the captions, and could then stay although the plots fit without it.
+    area.style.overflowY = "hidden";
     for (const plot of this.plots) this.show(plot, plot === first);
     for (const plot of others) {
       this.show(plot, true);
       if (area.scrollHeight > area.clientHeight) this.show(plot, false);
     }
+    area.style.overflowY = "";
   }
 }
