@@ -9,21 +9,38 @@ from collections.abc import Hashable, Iterator, Sequence
 from heapq import heappop, heappush
 from itertools import count
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, assert_never
 
 from decmesh.scenario.link_names import named_boards
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.schema.units import Table
 from plant_server.session.link_actions import link_actions
+from protocol.robot.body_changes import BodyCommand
 from protocol.robot.clocks import Clock
 from protocol.robot.event_text import EventFormatter
-from protocol.robot.events import Command, LinkCommand, LinkRepair, Plug, Ready, Unplug
+from protocol.robot.events import (
+    Command,
+    LinkChange,
+    LinkCommand,
+    LinkRepair,
+    PartCommand,
+    Perturbation,
+    Plug,
+    Ready,
+    ReferenceChange,
+    Unplug,
+)
 from protocol.robot.leader_events import LeaderCommand, in_order
 from protocol.robot.link_stack import FaultEnd, FaultStart, LinkStack
+from protocol.robot.modules import Attach
 from protocol.robot.scenario import Scenario
 
 FINDING_HEADER = "# Added: "
 """The start of a finding of `stress`. It must reproduce a failure, so it gets no advice."""
+WithoutEnd = (
+    LinkChange | LeaderCommand | ReferenceChange | Perturbation | PartCommand | BodyCommand | Attach
+)
+"""The remaining commands. Each is permanent or contains its duration, so no second one ends it."""
 
 
 class QueuedCommand(NamedTuple):
@@ -66,27 +83,33 @@ def shortened_fault_notes(scenario: Scenario, written: WrittenScenario) -> Itera
 
 def shortened_faults(scenario: Scenario) -> Iterator[tuple[QueuedCommand, QueuedCommand]]:
     """Yield the start and the end of each fault that ends within the run, and too soon."""
+    for start, end in _timed_faults(scenario):
+        is_within_run = end.tick < scenario.run.ticks
+        if start and is_within_run and end.tick - end.due_tick < start.tick - start.due_tick:
+            yield start, end
+
+
+def _timed_faults(scenario: Scenario) -> Iterator[tuple[QueuedCommand | None, QueuedCommand]]:
+    """Yield each command that ends a fault, after the start of that fault if it is still active."""
     active: dict[Hashable, QueuedCommand] = {}
     for queued in _execution_order(scenario):
-        start = None
         match queued.command:
             case FaultStart(pairs=pairs, number=number):
                 active[number, pairs] = queued
             case FaultEnd(pairs=pairs, number=number):
-                start = active.pop((number, pairs), None)
+                yield active.pop((number, pairs), None), queued
             case LinkRepair() as heal:
                 active = {key: each for key, each in active.items() if not _clears(heal, each)}
             case Unplug(board=board):
                 active.setdefault(board, queued)
             case Plug(board=board):
-                start = active.pop(board, None)
+                yield active.pop(board, None), queued
             case LeaderCommand() as action if action.is_end:
-                start = active.pop(action, None)
+                yield active.pop(action, None), queued
             case LeaderCommand() as action if action.number:
                 active[action.end] = queued
-        is_within_run = queued.tick < scenario.run.ticks
-        if start and is_within_run and queued.tick - queued.due_tick < start.tick - start.due_tick:
-            yield start, queued
+            case other if not isinstance(other, WithoutEnd):
+                assert_never(other)
 
 
 def _execution_order(scenario: Scenario) -> Iterator[QueuedCommand]:
