@@ -35,6 +35,8 @@ from tests.docs.documents import (
 from tests.ports import in_rig_folder_only
 
 LIMIT_S = 300.0
+WIDTH = {"COLUMNS": "80"}
+"""The width of the documented output. In a terminal, commands would inherit another from pytest."""
 MARK = "@@ end of block"
 COPIED = ("Makefile", "pyproject.toml", "requirements.lock", "protocol", "module_agent",
           "plant_server", "deploy")  # fmt: skip
@@ -108,6 +110,7 @@ def _run_script(text: str, folder: Path) -> list[str]:
     shell = subprocess.Popen(
         ["bash", path.name],
         cwd=folder,
+        env=os.environ | WIDTH,
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
@@ -143,6 +146,7 @@ def check_session(block: Block, folder: Path) -> None:
     child = subprocess.run(
         [sys.executable, "-m", *shlex.split(command.text)],
         cwd=folder,
+        env=os.environ | WIDTH,
         capture_output=True,
         text=True,
         check=True,
