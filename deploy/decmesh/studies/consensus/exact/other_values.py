@@ -12,8 +12,8 @@ from random import Random
 
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.examples import smallest_example, winners
-from decmesh.studies.consensus.exact.results import ExactResult, Example, LostFrame, Outcome
-from decmesh.studies.consensus.exact.verification import PatternFailedError
+from decmesh.studies.consensus.exact.results import ExactResult, Example, Outcome
+from decmesh.studies.consensus.exact.verification import PatternFailedError, election_frames
 from decmesh.studies.consensus.rule_network import ProtocolFailedError, Wiring
 
 ELECTIONS = 400
@@ -51,12 +51,7 @@ def with_other_values(result: ExactResult) -> ExactResult:
 def _series(case: ConsensusCase) -> Iterator[tuple[Example, Outcome]]:
     """Run random elections in a row, and yield those without exactly one winner."""
     wiring, random = Wiring(case), Random(case.seed)  # noqa: S311 - seeded test patterns
-    frames = sorted(
-        LostFrame(round_, wiring.senders[board][link], board)
-        for round_ in range(1, case.rounds + 1)
-        for board, links in enumerate(wiring.links(round_))
-        for link in links
-    )
+    frames = sorted(election_frames(case, wiring))
     elections, enabled = wiring.elections(), tuple(range(case.boards))
     for epoch in range(ELECTIONS):
         loss = _LOSSES[epoch % len(_LOSSES)]

@@ -17,7 +17,7 @@ from decmesh.studies.consensus.exact.custom_board import (
     rejection,
 )
 from decmesh.studies.consensus.exact.results import Example, LostFrame
-from decmesh.studies.consensus.rule_network import ProtocolFailedError
+from decmesh.studies.consensus.rule_network import ProtocolFailedError, Wiring
 
 RANDOM_PATTERNS = 40
 _LOSSES = (0.1, 0.3, 0.5, 0.8)
@@ -74,15 +74,19 @@ def drifts(states: BoardStates, urgencies: Sequence[float]) -> bool:
     return False
 
 
-def _random_patterns(states: BoardStates, urgencies: Sequence[float]) -> Iterator[Example]:
-    case, wiring = states.case, states.wiring
-    random = Random(case.seed)  # noqa: S311 - seeded test patterns
-    frames = [
+def election_frames(case: ConsensusCase, wiring: Wiring) -> list[LostFrame]:
+    """Return every frame that an election can lose, by round and receiver."""
+    return [
         LostFrame(round_, wiring.senders[board][link], board)
         for round_ in range(1, case.rounds + 1)
         for board, links in enumerate(wiring.links(round_))
         for link in links
     ]
+
+
+def _random_patterns(states: BoardStates, urgencies: Sequence[float]) -> Iterator[Example]:
+    random = Random(states.case.seed)  # noqa: S311 - seeded test patterns
+    frames = election_frames(states.case, states.wiring)
     for number in range(RANDOM_PATTERNS):
         loss = _LOSSES[number % len(_LOSSES)]
         lost = [frame for frame in frames if random.random() < loss]
