@@ -47,7 +47,7 @@ def script_modules(sources: Sources, further: Iterable[str] = ()) -> dict[str, M
             if file and (name in sources or is_user_code(name, [file], packages)):
                 package = name if Path(file).stem == "__init__" else name.rpartition(".")[0]
                 with suppress(OSError, SyntaxError, ValueError):  # The board reports it.
-                    names = imported_names(Path(file).read_bytes(), package)
+                    names = _source_imports(Path(file).read_bytes(), package)
                     todo += names
                     if _COMPUTED in names:
                         todo += _modules_near(Path(file), in_subfolders=name in sources)
@@ -77,10 +77,14 @@ def _modules_near(importer: Path, *, in_subfolders: bool) -> Iterator[str]:
 
 
 @lru_cache(maxsize=256)
-def imported_names(content: bytes, package: str) -> list[str]:
-    """Return the dotted names that a source imports. Relative imports need a `package`."""
+def _source_imports(content: bytes, package: str) -> list[str]:
+    return imported_names(ast.parse(content), package)
+
+
+def imported_names(module: ast.Module, package: str) -> list[str]:
+    """Return the dotted names that a module imports. Relative imports need a `package`."""
     names: list[str] = []
-    for node in ast.walk(ast.parse(content)):
+    for node in ast.walk(module):
         with suppress(ImportError):
             match node:
                 case ast.Import():

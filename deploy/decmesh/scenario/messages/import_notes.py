@@ -53,4 +53,4 @@ def _needed_names(file: Path) -> set[str]:
         return set()
     module = ast.parse(content)
     module.body = [each for each in module.body if not isinstance(each, ast.If | ast.FunctionDef)]
-    return {name.partition(".")[0] for name in imported_names(ast.unparse(module).encode(), "")}
+    return {name.partition(".")[0] for name in imported_names(module, "")}
