@@ -161,7 +161,7 @@ def _serve(
         _log(problem or listen_problem(rig.address(0).listens_on, rig.base_port, str(error)))
         return ExitCode.NO_NETWORK
     with _closing(session), registration:
-        routers = DialledEndpoints(session, config["connect"]["endpoints"])
+        routers = DialledEndpoints(session, config["connect"]["endpoints"], datagram=rig.datagram)
         try:
             with restarted_when_stuck():
                 network = PlantNetwork(

@@ -49,14 +49,18 @@ def _is_named(endpoint: str, detail: str) -> bool:
 class DialledEndpoints:
     """Tracks which endpoints a session has ever connected to, until the session closes."""
 
-    def __init__(self, session: zenoh.Session, endpoints: Sequence[str]) -> None:
+    def __init__(
+        self, session: zenoh.Session, endpoints: Sequence[str], *, datagram: bool = False
+    ) -> None:
         self._endpoints = endpoints
         self._deadline_s = time.monotonic() + CONNECT_WITHIN_S
         self._peers: set[str] = set()
         if endpoints:
             self._listener = session.info.declare_link_events_listener(
-                lambda event: self._peers.add(event.link.dst), history=True
+                lambda event: self._peers.add(event.link.dst), history=datagram
             )
+            if not datagram:  # Zenoh panics if it lists the existing links of `lowlatency`.
+                self._peers.update(_tcp_peers())
 
     def never_reached(self, *, may_wait: bool) -> list[str]:
         """Return the endpoints without a connection so far, once they have had enough time."""
@@ -73,6 +77,15 @@ class DialledEndpoints:
             for endpoint in self._endpoints
             if not any(_leads_to(endpoint, peer) for peer in peers)
         ]
+
+
+def _tcp_peers() -> list[str]:
+    """Return a locator for the far end of each TCP connection of this process."""
+    import psutil  # noqa: PLC0415 - only a plant that dials needs it
+
+    connections = psutil.Process().net_connections("tcp")
+    ends = (each.raddr for each in connections if each.status == psutil.CONN_ESTABLISHED)
+    return [f"tcp/{end[0]}:{end[1]}" for end in ends if end]
 
 
 def unreached_note(endpoint: str, file: Path) -> str:

@@ -3,6 +3,7 @@
 import json
 import socket
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 import zenoh
@@ -92,3 +93,14 @@ def test_a_router_that_comes_late_and_leaves_counts_as_reached(form, tmp_path, m
         with opened(router):
             assert dialled.never_reached(may_wait=True) == []
         assert impatient.never_reached(may_wait=False) == ["tcp/127.0.0.1:1"]
+
+
+@pytest.mark.processes
+def test_a_link_that_is_older_than_the_listener_counts():
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        endpoint = f"tcp/127.0.0.1:{server.getsockname()[1]}"
+        session = Mock()
+        with socket.create_connection(server.getsockname()):
+            dialled = DialledEndpoints(session, [endpoint])
+    assert not session.info.declare_link_events_listener.call_args.kwargs["history"]
+    assert dialled.never_reached(may_wait=True) == []
