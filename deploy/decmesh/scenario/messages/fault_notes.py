@@ -1,4 +1,4 @@
-"""Notes on link faults that a run does not end, or cannot check."""
+"""Notes on link faults that a run does not end, cannot check or cannot pass on to custom code."""
 
 from collections.abc import Container, Iterable, Iterator, Sequence
 
@@ -14,6 +14,12 @@ from protocol.robot.events import (
 )
 from protocol.robot.link_traces import written_events
 from protocol.robot.scenario import Scenario
+from protocol.robot.structure import all_pairs
+
+HIDDEN_DUPLICATES = (
+    "duplicated frames do not reach the custom election rule, because its messages have each vote"
+    " of a round only once; add link.jitter_ms, so that the copies arrive in different rounds"
+)
 
 
 def unfinished_fault_notes(scenario: Scenario) -> Iterator[str]:
@@ -44,13 +50,7 @@ def unchecked_fault_notes(
     """
     if not (programs := [joint for joint in scenario.rig.commands if joint not in substituted]):
         return
-    if events is None:
-        events = ((event.tick, event.command) for event in scenario.events)
-    commands = [
-        (tick, event)
-        for tick, event in events
-        if isinstance(event, LinkCommand) and tick < scenario.run.ticks
-    ]
+    commands = _link_commands(scenario, events)
     for joint in programs:
         board = scenario.joints.index(joint)
         states = {
@@ -65,6 +65,34 @@ def unchecked_fault_notes(
         else:
             continue
         yield f"the program of {joint} must inject link faults itself, and {reason}"
+
+
+def duplicate_notes(
+    scenario: Scenario, events: Iterable[tuple[int, Event]] | None = None
+) -> Iterator[str]:
+    """Yield a note if both copies of a frame arrive together, so that a custom rule sees one.
+
+    `events` are as in `unchecked_fault_notes`.
+    """
+    if scenario.election.rule is None or not scenario.election.enabled:
+        return
+    commands = _link_commands(scenario, events)
+    states = (_link_states(scenario, commands, *pair) for pair in all_pairs(scenario.adjacency))
+    duplicating = (link for links in states for link in links if link.duplicate)
+    if any(not (link.jitter_ticks or link.reorder) for link in duplicating):
+        yield HIDDEN_DUPLICATES
+
+
+def _link_commands(
+    scenario: Scenario, events: Iterable[tuple[int, Event]] | None
+) -> list[tuple[int, LinkCommand]]:
+    if events is None:
+        events = ((event.tick, event.command) for event in scenario.events)
+    return [
+        (tick, event)
+        for tick, event in events
+        if isinstance(event, LinkCommand) and tick < scenario.run.ticks
+    ]
 
 
 def _link_states(
