@@ -60,6 +60,10 @@ class JudgedRun(Struct, frozen=True, omit_defaults=True):
     """Whether a trial ended away from the fault-free motion."""
     recovered: bool = False
     """Whether it has returned to that motion for good, so that a longer run would add nothing."""
+    awaits_election: bool = False
+    """Whether a trial ended amid failed custom elections, whose recovery a longer run decides."""
+    has_faulty_elections: bool = False
+    """Whether the custom elections of a fault-free run fail without an excuse."""
     longer: "JudgedRun | None" = None
     """The next longer run of a trial, if it needed one."""
 

@@ -18,6 +18,7 @@ from decmesh.tolerance.plans.faults import Fault, Plan, Target
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.claim_spaces import claim_space
 from decmesh.tolerance.trials.runner import PlanRunner
+from tests.decmesh.metrics.network import stateful_rules
 from tests.decmesh.tolerance.models import Pool
 
 pytestmark = pytest.mark.slow
@@ -28,6 +29,7 @@ TWO_LEGS_KINDS = ("cut", "unplug", "loss", "motor-weak", "push")
 ONLY_TWO_LEGS = tuple(kind for kind in KINDS if kind.startswith("roll"))
 OUTAGES = tuple(kind for kind, traits in KINDS.items() if traits.can_be_permanent)
 RING = 'network.spare_links=["ankle-hip"]'
+GENTLE = "board.ankle.initial_deg=-0.5", "board.knee.initial_deg=-1", "board.hip.initial_deg=4"
 IMU_OFF = Fault(Target("sensor", "ankle.imu", (0,)), 20, 2, "off")
 DRIFT = Fault(Target("drift", "ankle.imu", (0,)), 20, 1, 0.4, lasting=True)
 LATENT = '''
@@ -145,6 +147,28 @@ def test_a_permanent_trial_and_an_event_agree(name, settings, kinds, tmp_path, m
             plans.append(Plan((lasting[0].faults[0]._replace(start_tick=subject.ticks - 1),)))
         for plan, outcome in zip(plans, runner.run(plans), strict=True):
             assert_agreement(subject, plan, outcome)
+
+
+@pytest.mark.parametrize(
+    ("rule", "can_fail"),
+    [("Majority", False), ("SlowLeader", False), ("Suspicious", True), ("GivesUp", True)],
+)
+def test_a_trial_and_an_event_agree_on_a_custom_election(rule, can_fail, tmp_path, monkeypatch):
+    monkeypatch.setattr(durations, "DOUBLINGS", 0)
+    if PLANS == 1:
+        shorten_follow_ups(monkeypatch)
+    claims = list(map(parse_claim, ["cut=300ms", "unplug=20ms", "loss=50%", "cut=permanent"]))
+    settings = [
+        *("run.duration_s=0.6", "election.rounds=4", "election.period_s=0.02", *GENTLE),
+        f"election.protocol={stateful_rules.__name__}:{rule}",
+    ]
+    with running(tmp_path, "paper", settings, claims) as (subject, runner):
+        spaces = [claim_space(claim, subject) for claim in claims]
+        plans = [plan for each in spaces for plan in Random(0).sample(each.required(), PLANS)]
+        outcomes = runner.run(plans)
+        for plan, outcome in zip(plans, outcomes, strict=True):
+            assert outcome.failed == (event_status(subject, plan) is Status.FAIL), plan
+    assert any("failed-elections" in outcome.kinds for outcome in outcomes) == can_fail
 
 
 @pytest.mark.parametrize(("drift_deg_s", "fails"), [(0.1, True), (0.001, False)])

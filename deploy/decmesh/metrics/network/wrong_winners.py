@@ -12,8 +12,7 @@ from decmesh.recording.trajectory import Trajectory
 
 def wrong_winner_line(run: Trajectory, epochs: Epochs) -> str | None:
     """Describe the agreed elections whose only winner was not the most urgent; None if none."""
-    scenario = run.scenario
-    if scenario.election.rule is None and not scenario.has_step_boards:
+    if not run.scenario.has_custom_election:
         return None
     urgency = np.where(epochs.members, epochs.w_rad, -np.inf)
     winner = epochs.enabled.argmax(axis=1)

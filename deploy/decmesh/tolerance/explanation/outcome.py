@@ -6,7 +6,7 @@ from typing import NamedTuple, Self
 from decmesh.evaluation.judged_run import JudgedRun, Numbers
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUp
-from decmesh.metrics.judging.judgement import Reason, Status, status_for
+from decmesh.metrics.judging.judgement import Status, status_for
 from decmesh.metrics.judging.kinds import Category, VerdictKind
 
 
@@ -50,14 +50,14 @@ class Outcome(NamedTuple):
         failures = list[Failure]()
         for reason in (reason for reason in reasons if reason.status is Status.FAIL):
             if reason.category is Category.LATER_FAILURE and follow_up is not None:
-                later = filter(gate.counts, map(Reason.of, follow_up.problems))
+                later = filter(gate.counts, follow_up.reasons)
                 failures += (Failure(each.kind) for each in later)
             elif reason.kind is None:
                 failures.append(Failure(None, reason.subject, measured[reason.subject or ""]))
             else:
                 failures.append(Failure(reason.kind))
         is_later = bool(reasons) and reasons[0].category is Category.LATER_FAILURE
-        problems = (*run.reasons, *map(Reason.of, follow_up.problems if follow_up else ()))
+        problems = (*run.reasons, *(follow_up.reasons if follow_up else ()))
         faults = (each.message for each in problems if each.kind == VerdictKind.CONTROLLER_FAULT)
         return cls(
             status_for(reasons),

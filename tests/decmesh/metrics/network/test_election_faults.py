@@ -71,7 +71,7 @@ def test_a_custom_rule_is_suspected_if_there_is_no_fault():
         def vote(self, now):
             return decmesh.Vote(decmesh.Candidate(now.urgency, self.board), enabled=True)
 
-    message = warning(**{"election": AllWin, "run.duration_s": 0.2, "link.loss": 1e-4})
+    message = warning(**{"election": AllWin, "run.duration_s": 0.7, "link.loss": 1e-4})
     assert message.endswith("the cause is unknown, check the custom election")
 
 
@@ -214,5 +214,5 @@ def test_a_slow_clock_does_not_excuse_a_faulty_rule():
         def vote(self, now):
             return decmesh.Vote(decmesh.Candidate(now.urgency, self.board), enabled=True)
 
-    settings = {"election": AllWin, "run.duration_s": 0.3, "board.knee.clock.skew_ppm": -1}
+    settings = {"election": AllWin, "run.duration_s": 0.7, "board.knee.clock.skew_ppm": -1}
     assert warning(**settings).endswith("the cause is unknown, check the custom election")
