@@ -173,7 +173,7 @@ def test_example_controllers_match_the_built_in_files(tmp_path: Path) -> None:
         )
         assert code == after_docstring.lstrip().replace(imports, "from decmesh import BoardConfig,")
         assert len(code.splitlines()) <= 30
-    chosen, by_joint = (block.text for block in examples if block.kind == "toml")
+    chosen, by_joint, _average = (block.text for block in examples if block.kind == "toml")
     path = tmp_path / "example.toml"
     path.write_text(by_joint, encoding="utf-8")
     assert [bool(board.controller) for board in load(str(path)).boards] == [False, False, True]
@@ -183,3 +183,21 @@ def test_example_controllers_match_the_built_in_files(tmp_path: Path) -> None:
     assert scenario.election.rule.reference == "hysteresis:Hysteresis"
     servos = [board.controller and board.controller.reference for board in scenario.boards]
     assert servos == ["computed_torque:ComputedTorque"] * 3
+
+
+def test_the_average_passes_only_with_the_documented_allow(tmp_path: Path) -> None:
+    examples = blocks(CHAPTERS / "reference/custom-code.md")
+    code, scenario = (block.text for block in examples if "Average" in block.text)
+    (tmp_path / "average.py").write_text(code, encoding="utf-8")
+    (tmp_path / "average.toml").write_text(scenario, encoding="utf-8")
+    assert decmesh.test(tmp_path / "average.toml", workers=1)
+    strict = decmesh.test(tmp_path / "average.toml", set={"allow": []}, workers=1)
+    assert strict.status == "fail"
+    assert "failed-elections" in str(strict)
+
+
+def test_the_guide_quotes_the_raft_example() -> None:
+    source = " ".join(text_of(ROOT / "deploy/examples/raft.py").split())
+    quotes = [block.text for block in blocks(GUIDE) if block.kind == "python" and not block.file]
+    assert len(quotes) == 2
+    assert all(" ".join(quote.split()) in source for quote in quotes)
