@@ -188,10 +188,10 @@ class SlowVrrp(Vrrp):
 
 
 class VrrpWithoutTieBreak(Vrrp):
-    """Mistake: two boards have the default priority, and masters do not compare addresses."""
+    """Mistake: all boards have the default priority, and masters do not compare addresses."""
 
     def boot(self):
-        self.priority = 200 if self.me == 2 else 100
+        self.priority = 100
         self.restart_timer()
 
     def yields_to(self, priority, _address):

@@ -48,9 +48,7 @@ SOUND = [
 BROKEN = [
     Broken(protocols.RaftThatNeverStepsDown, {"event": [cut("ankle")]}),
     Broken(protocols.RaftWithFixedTimeout, {}),
-    Broken(
-        protocols.VrrpWithoutTieBreak, {"event": [{"do": "unplug", "joint": "hip", "at_s": 1.05}]}
-    ),
+    Broken(protocols.VrrpWithoutTieBreak, {}),
     Broken(protocols.BullyOverCuts, {"event": [cut("hip")]}),
     Broken(protocols.TokenThatStaysLost, {"event": [unplug("leader", 1.05, 0.2)]}),
     Broken(protocols.HeartbeatsThatRemember, {"event": [unplug("ankle", 3.05, 0.05)]}),
@@ -58,7 +56,8 @@ BROKEN = [
     Broken(protocols.MajorityWithFallback, EXCLUSIVE | {"event": [cut("hip")]}, "overlap_ms == 0"),
     Broken(
         protocols.RaftWithoutRestartWait,
-        EXCLUSIVE | {"event": [cut("ankle"), unplug("knee", 1.06, 0.02)]},
+        EXCLUSIVE
+        | {"event": [cut("ankle"), unplug("knee", 1.06, 0.02), unplug("hip", 1.07, 0.02)]},
         "overlap_ms == 0",
     ),
     Broken(
@@ -85,7 +84,7 @@ def test_a_sound_protocol_passes_random_faults(case: Sound, seed: int) -> None:
 def test_no_trial_refutes_the_claim_of_a_sound_protocol(case: Sound) -> None:
     settings = {"run.duration_s": 3.0} | (EXCLUSIVE if case.is_exclusive else {})
     result = decmesh.stress(robot(case.protocol, settings), tolerate=case.claim, runs=4, workers=1)
-    assert result.status != "fail", result
+    assert not result.findings, result
 
 
 @pytest.mark.parametrize("case", BROKEN, ids=name)
