@@ -84,7 +84,7 @@ def test_a_sound_protocol_passes_random_faults(case: Sound, seed: int) -> None:
 def test_no_trial_refutes_the_claim_of_a_sound_protocol(case: Sound) -> None:
     settings = {"run.duration_s": 3.0} | (EXCLUSIVE if case.is_exclusive else {})
     result = decmesh.stress(robot(case.protocol, settings), tolerate=case.claim, runs=4, workers=1)
-    assert not result.findings, result
+    assert not result.has_findings, result
 
 
 @pytest.mark.parametrize("case", BROKEN, ids=name)
