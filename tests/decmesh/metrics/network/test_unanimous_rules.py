@@ -87,9 +87,8 @@ def test_it_counts_the_elections_that_estimates_repair_and_blames_faults_for_the
     repaired = plain.epochs.failed(election) & ~advised.epochs.failed(election)
     assert re.search(r"; in (\d+), all boards", message)[1] == str(repaired.sum())
     (rest,) = warnings(advised)
-    causes = [
-        re.sub(r"\d+ (caused )?by |caused by ", "", m.split("; ")[1]) for m in (message, rest)
-    ]
+    texts = (each.partition("elections failed: ")[2].split("; ")[1] for each in (message, rest))
+    causes = [re.sub(r"\d+ (caused )?by |caused by ", "", text) for text in texts]
     assert causes[0] == causes[1]
     assert ADVICE not in " ".join([rest, *warnings(run(Largest, **settings))])
 
