@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Iterator
 
 from decmesh.metrics.injected.lost_events import LostEvent
 from decmesh.metrics.injected.obstacles import RESTS
-from decmesh.metrics.judging.faulty_elections import has_faulty_elections
+from decmesh.metrics.judging.faulty_elections import is_faulty
 from decmesh.metrics.judging.full_disk import full_disk_line
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
@@ -24,7 +24,7 @@ def run_reasons(
     if line := full_disk_line(run.trajectory):
         yield Reason(Category.HOST_LIMIT, line)
     for reason in map(Reason.of, warnings):
-        if reason.kind == VerdictKind.FAILED_ELECTIONS and has_faulty_elections(run):
+        if reason.kind == VerdictKind.FAILED_ELECTIONS and is_faulty(run, reason.message):
             yield reason._replace(category=Category.FAULTY_ELECTIONS)
         else:
             yield reason

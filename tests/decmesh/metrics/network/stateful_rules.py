@@ -77,6 +77,11 @@ class TwoLeadersOnce(Plain):
         return has_won or now.epoch == self.epochs
 
 
+class RarelyOneLeader(Plain):
+    def is_enabled(self, now, has_won):
+        return has_won or now.epoch % 8 > 0
+
+
 class AllMove(Plain):
     def is_enabled(self, _now, _has_won):
         return True
