@@ -1,10 +1,11 @@
-"""A failing pattern on a line of three boards, as a scenario that extends `paper`.
+"""A failing pattern or series on a line of three boards, as a scenario that extends `paper`.
 
 1. The body starts straight, and the references set the urgencies of the first election.
 2. A cut in tick r loses the frame that round r consumes, although that was sent in tick r - 1
    (S14).
 3. Only one command acts per tick (S15), and a rule can behave differently on a robot. A scenario
    therefore counts only if it has been run, and has failed with the winners of the pattern.
+4. The middle board becomes the knee, whatever its number in a graph file.
 """
 
 import os
@@ -12,7 +13,8 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from itertools import count, groupby
+from functools import partial
+from itertools import count, groupby, product
 from math import degrees
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -32,10 +34,14 @@ from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.examples import (
     JOINTS,
     is_paper_line,
+    line_of_three,
     smallest_examples,
     winners,
 )
-from decmesh.studies.consensus.exact.results import ExactResult, Example, Outcome
+from decmesh.studies.consensus.exact.results import ExactResult, Example, Outcome, Series
+from decmesh.studies.consensus.exact.series import PERIOD_TICKS, period_ticks
+from decmesh.studies.consensus.exact.series_events import TICKS_PER_S, series_tables
+from decmesh.studies.consensus.graphs import arc_table
 from module_agent.firmware.config import Source
 from protocol.robot.scenario import ScenarioError
 
@@ -44,8 +50,6 @@ REQUIREMENTS = {
     Outcome.NO_WINNER: "none_enabled == 0",
     Outcome.NO_AGREEMENT: "agreed == 1",
 }
-TICKS_PER_S, PERIOD_TICKS = 1000, 100
-"""The tick and the election period of `paper`."""
 STARTS = ((1.0, 10.0), (0.0, 10.0), (0.0, degrees(1.0)))
 """The lean of the body and the error per unit of urgency, in degrees, in the order of preference.
 
@@ -53,8 +57,12 @@ Without a lean, the robot can rest exactly, and `test` then notes that the cuts 
 are exact only without one. Small errors keep the robot standing, but a rule with thresholds needs
 the searched values.
 """
+SERIES_SCALES_DEG = (10.0, 30.0, degrees(1.0))
+"""The errors per unit of urgency in a series. Larger ones keep their order as the body moves."""
+_OTHER_NETWORK = "the robot is a line of three boards, with two-way links and no schedule"
 _ONE_COMMAND = "its losses need several commands in one tick"
 _DIFFERS = "the election ends differently on the robot"
+_RENUMBERED = f"{_DIFFERS}, whose middle board has the index 1"
 
 
 class Counterexample(NamedTuple):
@@ -62,11 +70,13 @@ class Counterexample(NamedTuple):
 
     case: ConsensusCase
     outcome: Outcome
-    example: Example
+    example: Example | Series
     name: str
     """The name of the file."""
     text: str | None
     obstacle: str | None
+    joints: tuple[str, ...] = ()
+    """The joint of each board in the scenario."""
 
 
 class Cut(NamedTuple):
@@ -80,17 +90,24 @@ class Cut(NamedTuple):
 
 
 def counterexamples(results: Sequence[ExactResult]) -> list[Counterexample]:
-    """Build and run a scenario for each failing outcome on a line of three."""
+    """Build and run a scenario for each failing outcome on a line of three, and for each series."""
     found, names = [], Counter[str]()
-    for result in filter(lambda result: is_paper_line(result.case), results):
-        case = result.case
+
+    def new_name(case: ConsensusCase, subject: str) -> str:
         protocol = case.variant.protocol.name.rpartition(":")[2]
+        stem = re.sub(r"[^a-z0-9]+", "-", f"{subject} {protocol} r{case.rounds}".lower())
+        names[stem] += 1
+        return f"{stem}.toml" if names[stem] == 1 else f"{stem}-{names[stem]}.toml"
+
+    # The line of `paper` is named first, so that other networks do not change its file names.
+    for result in sorted(results, key=lambda result: not is_paper_line(result.case)):
+        case = result.case
         for outcome, searched in result.outcomes.items():
-            if examples := (searched.sampled,) if searched.sampled else smallest_examples(searched):
-                stem = re.sub(r"[^a-z0-9]+", "-", f"{outcome} {protocol} r{case.rounds}".lower())
-                names[stem] += 1
-                name = f"{stem}.toml" if names[stem] == 1 else f"{stem}-{names[stem]}.toml"
-                found.append(_first_reproduced(case, outcome, examples, name))
+            examples = (searched.sampled,) if searched.sampled else smallest_examples(searched)
+            if examples and line_of_three(case):
+                found.append(_first_reproduced(case, outcome, examples, new_name(case, outcome)))
+            if series := result.series(outcome):
+                found.append(_reproduced_series(case, series, new_name(case, f"{outcome} series")))
     return found
 
 
@@ -103,11 +120,20 @@ def write_scenarios(found: Sequence[Counterexample], folder: Path) -> list[Path]
     ]
 
 
+def _placements(case: ConsensusCase) -> list[tuple[str, ...]]:
+    """Return the ways to give each board a joint; none if the robot has another network."""
+    line, table = line_of_three(case), arc_table(case.topology)
+    if line is None or table.is_scheduled or len(table.senders) < 2 * (len(line) - 1):
+        return []
+    orders = [line] if is_paper_line(case) else [line, line[::-1]]
+    return [tuple(JOINTS[order.index(board)] for board in sorted(order)) for order in orders]
+
+
 def _first_reproduced(
     case: ConsensusCase, outcome: Outcome, examples: Sequence[Example], name: str
 ) -> Counterexample:
-    obstacle = _ONE_COMMAND
-    for example in examples:
+    obstacle = _ONE_COMMAND if _placements(case) else _OTHER_NETWORK
+    for example, joints in product(examples, _placements(case)):
         if example.enabled_before is not None:
             obstacle = "it needs an earlier election"
             continue
@@ -116,11 +142,30 @@ def _first_reproduced(
         for lean_deg, scale_deg in STARTS:
             if lean_deg and len(set(example.urgencies)) == 1:
                 continue
-            text = _scenario_text(case, outcome, _boards(example, lean_deg, scale_deg), cuts)
-            if (problem := _problem(case, outcome, example, text)) is None:
-                return Counterexample(case, outcome, example, name, text, None)
+            tables = {"board": _boards(example, joints, lean_deg, scale_deg)} | _events(
+                cuts, joints
+            )
+            period = max(PERIOD_TICKS, 2 * case.rounds)
+            text = _scenario_text(case, outcome, tables, period, elections=1)
+            expected = {joints[board] for board in winners(case, example)}
+            if (problem := _problem(case, outcome, text, 0, expected)) is None:
+                return Counterexample(case, outcome, example, name, text, None, joints)
             obstacle = problem
     return Counterexample(case, outcome, examples[0], name, None, obstacle)
+
+
+def _reproduced_series(case: ConsensusCase, series: Series, name: str) -> Counterexample:
+    outcome, elections = Outcome.SEVERAL_WINNERS, len(series.elections)
+    obstacle = _ONE_COMMAND if _placements(case) else _OTHER_NETWORK
+    for scale_deg, joints in product(SERIES_SCALES_DEG, _placements(case)):
+        if (tables := series_tables(case, series, joints, scale_deg)) is None:
+            break
+        text = _scenario_text(case, outcome, tables, period_ticks(case), elections)
+        expected = {joints[board] for board in series.winners}
+        if (problem := _problem(case, outcome, text, elections - 1, expected)) is None:
+            return Counterexample(case, outcome, series, name, text, None, joints)
+        obstacle = problem
+    return Counterexample(case, outcome, series, name, None, obstacle)
 
 
 def _cuts(example: Example, rounds: int) -> list[Cut] | None:
@@ -157,69 +202,79 @@ def _outages(example: Example) -> Iterator[Cut]:
             yield cut._replace(one_way=False)
 
 
-def _boards(example: Example, lean_deg: float, scale_deg: float) -> dict[str, Any]:
+def _boards(
+    example: Example, joints: Sequence[str], lean_deg: float, scale_deg: float
+) -> dict[str, Any]:
     """Return the board tables. The knee controls its joint angle, which a lean does not change."""
     return {
         joint: {
             "initial_deg": lean_deg * (joint == "ankle"),
             "reference_deg": round(lean_deg * (joint != "knee") - scale_deg * urgency, 12),
         }
-        for joint, urgency in zip(JOINTS, example.urgencies, strict=True)
+        for joint, urgency in zip(joints, example.urgencies, strict=True)
     }
 
 
-def _scenario_text(
-    case: ConsensusCase, outcome: Outcome, boards: dict[str, Any], cuts: Sequence[Cut]
-) -> str:
-    protocol = case.variant.protocol
-    period_ticks = max(PERIOD_TICKS, 2 * case.rounds)
-    election: dict[str, Any] = {"protocol": protocol.name, "rounds": case.rounds}
-    if period_ticks > PERIOD_TICKS:
-        election["period_s"] = period_ticks / TICKS_PER_S
-    if protocol.params:
-        election["params"] = dict(protocol.params)
-    tables = {
-        "format": CURRENT_FORMAT,
-        "extends": "paper",
-        "description": f"The first election ends with {outcome}.",
-        "require": [REQUIREMENTS[outcome]],
-        "run": {"duration_s": period_ticks / TICKS_PER_S, "seed": case.seed},
-        "election": election,
-        "board": boards,
-    }
+def _events(cuts: Sequence[Cut], joints: Sequence[str]) -> dict[str, Any]:
     events = [
         {
             "at_s": cut.start_tick / TICKS_PER_S,
             "do": "cut",
-            "link": f"{JOINTS[cut.sender]}-{JOINTS[cut.receiver]}",
+            "link": f"{joints[cut.sender]}-{joints[cut.receiver]}",
             "one_way": cut.one_way,
             "duration_s": (cut.end_tick - cut.start_tick) / TICKS_PER_S,
         }
         for cut in cuts
     ]
-    return toml(tables | ({"event": events} if events else {}))
+    return {"event": events} if events else {}
 
 
-def _problem(case: ConsensusCase, outcome: Outcome, example: Example, text: str) -> str | None:
-    """Run a scenario; return how it differs from the pattern, or None if it fails alike."""
+def _scenario_text(
+    case: ConsensusCase, outcome: Outcome, tables: dict[str, Any], period: int, elections: int
+) -> str:
+    """Return a scenario with further `tables`, which ends after its failing election."""
+    protocol = case.variant.protocol
+    election: dict[str, Any] = {"protocol": protocol.name, "rounds": case.rounds}
+    if period > PERIOD_TICKS:
+        election["period_s"] = period / TICKS_PER_S
+    if protocol.params:
+        election["params"] = dict(protocol.params)
+    subject = "The first election" if elections == 1 else f"A series of {elections} elections"
+    head = {
+        "format": CURRENT_FORMAT,
+        "extends": "paper",
+        "description": f"{subject} ends with {outcome}.",
+        "require": [REQUIREMENTS[outcome]],
+        "run": {"duration_s": elections * period / TICKS_PER_S, "seed": case.seed},
+        "election": election,
+    }
+    return toml(head | tables)
+
+
+def _problem(
+    case: ConsensusCase, outcome: Outcome, text: str, epoch: int, expected: set[str]
+) -> str | None:
+    """Run a scenario; return None if it fails with the expected winners, or else the reason."""
     with TemporaryDirectory(prefix="decmesh-") as folder:
         path = _write(Path(folder, "trial.toml"), text, case.variant.protocol.source)
         try:
-            run = evaluate(prepare(str(path), [], TEST).scenario, Policy(), measure=_first_election)
+            scenario = prepare(str(path), [], TEST).scenario
+            run = evaluate(scenario, Policy(), measure=partial(_election, epoch))
         except ScenarioError as error:
             return "it is invalid: " + str(error).splitlines()[0].replace(f"{path}: ", "")
     if run.error or run.numbers.get("crashed"):
         return "the rule fails on the robot"
     is_violated = run.requirements[REQUIREMENTS[outcome]].status is Status.FAIL
-    return (
-        None if is_violated and run.numbers.get("winners") == winners(case, example) else _DIFFERS
-    )
+    if is_violated and run.numbers.get("winners") == sorted(map(JOINTS.index, expected)):
+        return None
+    return _DIFFERS if is_paper_line(case) else _RENUMBERED
 
 
-def _first_election(analysis: RunAnalysis) -> Numbers:
-    if (epochs := analysis.epochs) is None or not len(epochs.number):
+def _election(epoch: int, analysis: RunAnalysis) -> Numbers:
+    if (epochs := analysis.epochs) is None or len(epochs.number) <= epoch:
         return {}
-    return {"winners": epochs.enabled[0].nonzero()[0].tolist(), "crashed": bool(epochs.crashed[0])}
+    enabled = epochs.enabled[epoch].nonzero()[0].tolist()
+    return {"winners": enabled, "crashed": bool(epochs.crashed[: epoch + 1].any())}
 
 
 def _write(path: Path, text: str, source: Source | None) -> Path:

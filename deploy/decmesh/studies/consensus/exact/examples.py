@@ -1,7 +1,7 @@
 """The selection, the winners and the description of a failing pattern."""
 
 from collections.abc import Iterator
-from itertools import groupby
+from itertools import groupby, permutations
 
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.results import Example, OutcomeResult
@@ -36,6 +36,17 @@ def is_paper_line(case: ConsensusCase) -> bool:
     table = arc_table(case.topology)
     arcs = set(zip(table.senders.tolist(), table.receivers.tolist(), strict=True))
     return arcs == {(0, 1), (1, 0), (1, 2), (2, 1)} and not table.is_scheduled
+
+
+def line_of_three(case: ConsensusCase) -> tuple[int, int, int] | None:
+    """Return the boards from end to end, if the links form a line of three in any direction."""
+    table = arc_table(case.topology)
+    arcs = zip(table.senders.tolist(), table.receivers.tolist(), strict=True)
+    links = set(map(frozenset, arcs))
+    for first, middle, last in permutations(range(3)) if case.boards == len(JOINTS) else ():
+        if links == {frozenset((first, middle)), frozenset((middle, last))}:
+            return first, middle, last
+    return None
 
 
 def board_names(case: ConsensusCase) -> list[str]:

@@ -9,6 +9,7 @@ from decmesh.studies.consensus.exact.budget import BOARDS_MAX, check_size
 from decmesh.studies.consensus.exact.other_values import with_other_values
 from decmesh.studies.consensus.exact.results import ExactResult
 from decmesh.studies.consensus.exact.search import search
+from decmesh.studies.consensus.exact.series_sample import with_series
 from decmesh.studies.consensus.graphs import GRAPHS
 from decmesh.studies.consensus.request import (
     RANGES,
@@ -57,11 +58,18 @@ def search_case(
     """Search one case. Raises `FailedError` if its rule fails or cannot be searched."""
     try:
         result = search(case, plan.losses, burst_ticks=plan.burst_ticks, advance=advance)
-        return with_other_values(result)
+        return with_series(with_other_values(result))
     except ProtocolFailedError as error:
         raise FailedError(ExitCode.FAULTED, str(error)) from error
     except ValueError as error:
         raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
+
+
+def sample_notes(results: Sequence[ExactResult]) -> Iterator[str]:
+    """Yield a note for each rule that failed in a sampled series, which leaves the search valid."""
+    errors = (result.sample.error for result in results if result.sample)
+    for error in dict.fromkeys(filter(None, errors)):
+        yield f"in a sampled series with faults, {error}; the rest of such a series is not checked"
 
 
 def _check_options(

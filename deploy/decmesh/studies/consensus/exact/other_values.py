@@ -12,7 +12,7 @@ from random import Random
 
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.examples import smallest_example, winners
-from decmesh.studies.consensus.exact.results import ExactResult, Example, Outcome
+from decmesh.studies.consensus.exact.results import ExactResult, Example, LostFrame, Outcome
 from decmesh.studies.consensus.exact.verification import PatternFailedError, election_frames
 from decmesh.studies.consensus.rule_network import ProtocolFailedError, Wiring
 
@@ -48,15 +48,24 @@ def with_other_values(result: ExactResult) -> ExactResult:
     return result._replace(scope=scope, outcomes=outcomes)
 
 
-def _series(case: ConsensusCase) -> Iterator[tuple[Example, Outcome]]:
-    """Run random elections in a row, and yield those without exactly one winner."""
-    wiring, random = Wiring(case), Random(case.seed)  # noqa: S311 - seeded test patterns
-    frames = sorted(election_frames(case, wiring))
-    elections, enabled = wiring.elections(), tuple(range(case.boards))
+def random_elections(
+    case: ConsensusCase,
+) -> Iterator[tuple[tuple[float, ...], tuple[LostFrame, ...]]]:
+    """Yield the urgencies and the lost frames of each election of the sample."""
+    random = Random(case.seed)  # noqa: S311 - seeded test patterns
+    frames = sorted(election_frames(case, Wiring(case)))
     for epoch in range(ELECTIONS):
         loss = _LOSSES[epoch % len(_LOSSES)]
         lost = tuple(frame for frame in frames if random.random() < loss)
-        example = Example(_urgencies(random, case.boards), lost, enabled)
+        yield _urgencies(random, case.boards), lost
+
+
+def _series(case: ConsensusCase) -> Iterator[tuple[Example, Outcome]]:
+    """Run random elections in a row, and yield those without exactly one winner."""
+    wiring = Wiring(case)
+    elections, enabled = wiring.elections(), tuple(range(case.boards))
+    for epoch, (urgencies, lost) in enumerate(random_elections(case)):
+        example = Example(urgencies, lost, enabled)
         try:
             for round_ in range(case.rounds + 1):
                 wiring.step(elections, round_, example.urgencies, set(lost), epoch)

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.examples import pattern_lines, smallest_example
 from decmesh.studies.consensus.exact.results import ExactResult, Failures, OutcomeResult, Scope
+from decmesh.studies.consensus.exact.series_text import series_lines
 from decmesh.tabular.csv_file import write_csv_records
 
 CSV = "exact.csv"
@@ -34,7 +35,10 @@ class ExactRow(NamedTuple):
     outcome: str
     """`several winners`, `no winner` or `no agreement`."""
     never: bool
-    """Whether the search was complete and no pattern has the outcome, in any searched case."""
+    """Whether the search was complete and no pattern has the outcome, in any searched case.
+
+    It is about lost frames: a `series_pattern` with late frames or restarts leaves it true.
+    """
     fewest_lost: int | str
     """The fewest lost frames that cause the outcome, `never`, or the limit of the search."""
     fewest_lost_if_tied: int | str
@@ -56,6 +60,8 @@ class ExactRow(NamedTuple):
     """Patterns with up to so many lost frames were tried. It equals `frames` if all were."""
     pattern: str | None = None
     """A smallest failing pattern, also if it needs a tie; else a sampled one, or None."""
+    series_pattern: str | None = None
+    """A sampled series of elections that ends with several winners, or None."""
 
 
 def rows_of(result: ExactResult) -> Iterator[ExactRow]:
@@ -64,6 +70,9 @@ def rows_of(result: ExactResult) -> Iterator[ExactRow]:
     burst_ms = result.burst_ticks and float(f"{result.burst_ticks * case.variant.ms(1):.12g}")
     for outcome, found in result.outcomes.items():
         example = smallest_example(found) or found.sampled
+        series = result.series(outcome)
+        fails_later = bool(found.later or scope.drifts or (series and series.only_loses_frames))
+        series_pattern = series and "; ".join(series_lines(case, series))
         for loss, mean, worst in found.risks:
             yield ExactRow(
                 graph=case.network,
@@ -73,9 +82,9 @@ def rows_of(result: ExactResult) -> Iterator[ExactRow]:
                 loss=loss,
                 burst_ms=burst_ms,
                 outcome=outcome.value,
-                never=scope.is_complete and example is None and not scope.drifts,
-                fewest_lost=_fewest_lost(found.distinct, scope, found),
-                fewest_lost_if_tied=_fewest_lost(found.tied, scope, found),
+                never=scope.is_complete and example is None and not fails_later,
+                fewest_lost=_fewest_lost(found.distinct, scope, found, later=fails_later),
+                fewest_lost_if_tied=_fewest_lost(found.tied, scope, found, later=fails_later),
                 probability=mean.high,
                 probability_min=mean.low,
                 worst_order=worst.high,
@@ -85,6 +94,7 @@ def rows_of(result: ExactResult) -> Iterator[ExactRow]:
                 frames=scope.frames,
                 searched_losses=scope.frames if scope.lost_max is None else scope.lost_max,
                 pattern=example and "; ".join(pattern_lines(case, example)),
+                series_pattern=series_pattern,
             )
 
 
@@ -99,11 +109,13 @@ def write_csv(rows: Sequence[ExactRow], folder: Path) -> Path:
     return folder / CSV
 
 
-def _fewest_lost(failures: Failures, scope: Scope, found: OutcomeResult) -> int | str:
+def _fewest_lost(
+    failures: Failures, scope: Scope, found: OutcomeResult, *, later: bool
+) -> int | str:
     if failures.fewest_lost is not None:
         return failures.fewest_lost
     if not scope.is_complete:
         return f"not with up to {scope.lost_max}"
     if found.sampled:
         return NOT_WITH_THESE
-    return NOT_AT_FIRST if found.later or scope.drifts else NEVER
+    return NOT_AT_FIRST if later else NEVER

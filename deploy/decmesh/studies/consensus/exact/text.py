@@ -11,13 +11,15 @@ from decmesh.progress import PlainConsole
 from decmesh.studies.consensus.exact.counterexample import Counterexample
 from decmesh.studies.consensus.exact.examples import (
     board_names,
+    line_of_three,
     needs_tie,
     pattern_lines,
     smallest_example,
     winners,
 )
-from decmesh.studies.consensus.exact.results import ExactResult, Outcome, Scope
-from decmesh.studies.consensus.exact.rows import ExactRow, period_s, rows_of
+from decmesh.studies.consensus.exact.results import ExactResult, Example, Outcome, Scope, Series
+from decmesh.studies.consensus.exact.rows import NEVER, ExactRow, period_s, rows_of
+from decmesh.studies.consensus.exact.series_text import series_lines
 from decmesh.studies.labels import loss_label
 from decmesh.studies.tables import titled_table
 from protocol.process.shell import quote_path
@@ -37,10 +39,16 @@ def exact_report(
     """Yield the tables and lines. `folder` is the place of the scenarios."""
     for result in results:
         yield _table(result)
-        yield _wrapped(" ".join((_extent(result), *_later_elections(result.scope))))
-        own = {each.outcome: each for each in scenarios if each.case == result.case}
+        yield _wrapped(
+            " ".join((_extent(result), *_later_elections(result.scope), *_sample(result)))
+        )
         for outcome in result.outcomes:
-            yield from _pattern(result, outcome, own.get(outcome))
+            own = [
+                each for each in scenarios if (each.case, each.outcome) == (result.case, outcome)
+            ]
+            by_kind = {type(each.example): each for each in own}
+            yield from _pattern(result, outcome, by_kind.get(Example))
+            yield from _series(result, outcome, by_kind.get(Series))
         yield ""
     for paragraph in _scope(results):
         yield _wrapped(paragraph)
@@ -64,8 +72,7 @@ def _table(result: ExactResult) -> Table:
         first, *others = [row for row in rows if row.outcome == outcome]
         if result.scope.is_complete and found.distinct.example is None:
             loss = "any" if len(losses) > 1 else loss_label(first.loss)
-            fewest = str(first.fewest_lost).replace(" first", "\nfirst").replace(" urg", "\nurg")
-            table.add_row(outcome.value, fewest, loss, "0", "0", "-")
+            table.add_row(outcome.value, _absence(first), loss, "0", "0", "-")
         else:
             table.add_row(outcome.value, str(first.fewest_lost), *_risk_cells(first))
             for row in others:
@@ -76,9 +83,23 @@ def _table(result: ExactResult) -> Table:
             table.add_row("  later on", str(len(found.later.lost)), "", "-", "-", "-")
         if found.sampled:
             table.add_row("  with others", str(len(found.sampled.lost)), "", "-", "-", "-")
+        if series := result.series(outcome):
+            lost = sum(len(each.lost) for each in series.elections)
+            table.add_row(
+                "  in a series", str(lost) if series.only_loses_frames else "-", "", "-", "-", "-"
+            )
     if PlainConsole(width=2 * COLUMNS).measure(table).maximum > COLUMNS:
         table.columns[-1].width, table.columns[-1].no_wrap = len("≥ 1.0e100"), False
     return table
+
+
+def _absence(row: ExactRow) -> str:
+    """State when an outcome does not occur. A bare `never` must not stand beside a failure."""
+    if row.fewest_lost == NEVER and row.pattern:
+        return "not without\na tie"
+    if row.fewest_lost == NEVER and row.series_pattern:
+        return "not by\nloss alone"
+    return str(row.fewest_lost).replace(" first", "\nfirst").replace(" urg", "\nurg")
 
 
 def _risk_cells(row: ExactRow) -> tuple[str, ...]:
@@ -154,22 +175,46 @@ def _later_elections(scope: Scope) -> Iterator[str]:
         )
 
 
+def _sample(result: ExactResult) -> Iterator[str]:
+    if result.sample and result.sample.failure is None:
+        yield (
+            f"A sample of {result.sample.elections:,} elections in series, with lasting cuts, late"
+            " frames and restarts, had none with several winners."
+        )
+
+
+def _series(
+    result: ExactResult, outcome: Outcome, scenario: Counterexample | None
+) -> Iterator[str]:
+    if series := result.series(outcome):
+        yield f"\nSampled series with {outcome}:"
+        lines = [*map(_joined_items, series_lines(result.case, series)), *_scenario(scenario)]
+        yield from (_wrapped(line, indent="  ") for line in lines)
+
+
+def _scenario(scenario: Counterexample | None) -> Iterator[str]:
+    if scenario is not None and scenario.obstacle:
+        yield f"no scenario is written, because {scenario.obstacle}"
+    elif scenario is not None:
+        yield f"scenario: {scenario.name}"
+        if (names := board_names(scenario.case)) != list(scenario.joints):
+            pairs = zip(names, scenario.joints, strict=True)
+            yield _joined_items("its joints: " + ", ".join(f"{a} = {b}" for a, b in pairs))
+
+
 def _pattern(
     result: ExactResult, outcome: Outcome, scenario: Counterexample | None
 ) -> Iterator[str]:
     found = result.outcomes[outcome]
     example = scenario.example if scenario else smallest_example(found) or found.sampled
-    if example is None:
+    if not isinstance(example, Example):
         return
     case, names = result.case, board_names(result.case)
     yield f"\n{'Sampled' if found.sampled else 'Smallest'} pattern with {outcome}:"
     lines = [_joined_items(line) for line in pattern_lines(case, example)]
     lines += ["no frame is lost"] * (not example.lost)
     lines.append(f"enabled: {', '.join(names[n] for n in winners(case, example)) or 'no board'}")
-    if scenario is not None and scenario.obstacle:
-        lines.append(f"no scenario is written, because {scenario.obstacle}")
-    elif scenario is not None:
-        lines.append(f"scenario: {scenario.name}")
+    lines += _scenario(scenario)
     yield from (_wrapped(line, indent="  ") for line in lines)
 
 
@@ -194,8 +239,13 @@ def _scope(results: Sequence[ExactResult]) -> Iterator[str]:
         " lost, and no board restarts."
     )
     if any(result.case.variant.protocol.source for result in results):
-        yield "Other values are only sampled, so a failure with them can remain hidden."
+        yield (
+            "Other values, lasting cuts, late frames and restarts are only sampled, so a failure"
+            " with them can remain hidden."
+        )
         yield "State in files, clocks or libraries is detected only if it changes a replayed vote."
+    if not all(line_of_three(result.case) for result in results):
+        yield "Scenarios are written only for a line of three boards."
 
 
 def _joined_items(line: str) -> str:

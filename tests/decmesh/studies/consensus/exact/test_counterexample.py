@@ -5,10 +5,13 @@ import json
 import pytest
 
 import decmesh as api
-from decmesh.studies.consensus.exact.counterexample import Cut, _cuts
+from decmesh.studies.consensus.exact.counterexample import Cut, _cuts, counterexamples
 from decmesh.studies.consensus.exact.results import Example, LostFrame
+from decmesh.studies.consensus.exact.search import search
+from decmesh.studies.consensus.graphs import Arc, Topology
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
+from tests.decmesh.studies.consensus.exact.searches import case
 
 RULES = """
 from decmesh import Candidate, Vote
@@ -86,3 +89,20 @@ def test_a_scenario_that_passes_on_the_robot_is_not_written(project):
     assert found["file"] is None
     assert "differently" in found["obstacle"]
     assert not list(project.glob("out/several*"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("edges", ["a,b\nb,c", "b,a\nb,c", "a,b\nc,b", "b,a\nc,b"])
+def test_a_line_from_a_file_has_scenarios_in_any_order_of_its_boards(tmp_path, edges):
+    (graph := tmp_path / "leg.csv").write_text(f"source,target\n{edges}\n")
+    api.measure_consensus(exact=True, graph=graph, loss=0.1, out=tmp_path / "out")
+    epochs = api.run(tmp_path / "out/several-winners-max-consensus-r2.toml").epochs
+    assert epochs.enabled.sum() == 2
+
+
+@pytest.mark.slow
+def test_a_line_with_a_schedule_has_a_reason_instead_of_scenarios():
+    arcs = (Arc(0, 1), Arc(1, 0), Arc(1, 2), Arc(2, 1, (2,)))
+    found = counterexamples([search(case()._replace(topology=Topology("leg", 3, 0, arcs)), [0.1])])
+    assert found
+    assert all(each.text is None and "schedule" in each.obstacle for each in found)

@@ -1,0 +1,140 @@
+"""Rules that fail only in a series of elections are found, and safe ones raise no alarm."""
+
+import json
+import re
+import shutil
+from functools import partial
+from pathlib import Path
+from random import Random
+
+import pytest
+
+import decmesh
+from decmesh.studies.consensus.exact import series_sample
+from decmesh.studies.consensus.exact.counterexample import _reproduced_series
+from decmesh.studies.consensus.exact.results import Series
+from decmesh.studies.consensus.exact.series import SeriesNetwork
+from protocol.process.exit_codes import ExitCode
+from tests.commands import decmesh as command
+from tests.decmesh.studies.consensus.exact.searches import case
+
+pytestmark = pytest.mark.slow
+
+REFERENCE = Path(__file__).parents[5] / "deploy/docs/reference/exact-elections.md"
+NEVER_BY_UNSAFE_RULE = {
+    "Takeover": False,
+    "Incumbent": False,
+    "Reign": False,
+    "ForgetfulLease": False,
+    "Baton": False,
+    "LastWord": True,
+    "NoGaps": True,
+}
+
+
+@pytest.fixture(autouse=True)
+def _in_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    shutil.copy(Path(__file__).with_name("memory_rules.py"), "rules.py")
+
+
+@pytest.fixture
+def _few_series(monkeypatch):
+    monkeypatch.setattr(series_sample, "_FULL_SAMPLE_VOTES", 1)
+
+
+def measure(rule, **options):
+    options = {"boards": 3, "rounds": 4, "loss": 0.01} | options
+    return decmesh.measure_consensus(exact=True, protocol=f"rules:{rule}", **options)
+
+
+def several_winners(table):
+    return next(row for row in table if row["outcome"] == "several winners")
+
+
+def documented_test(table, monkeypatch):
+    """Return the manual's test, with `table` as the result of its measurement."""
+    section = REFERENCE.read_text().partition("### In a test")[2]
+    names = {}
+    exec(re.search(r"```python\n(.*?)```", section, re.DOTALL)[1], names)  # noqa: S102
+    monkeypatch.setattr(decmesh, "measure_consensus", lambda **_: table)
+    return next(value for name, value in names.items() if name.startswith("test_"))
+
+
+@pytest.mark.parametrize(("rule", "never"), NEVER_BY_UNSAFE_RULE.items())
+def test_an_unsafe_rule_fails_the_documented_test_and_on_the_robot(rule, never, monkeypatch):
+    table = measure(rule, out="out")
+    row = several_winners(table)
+    assert (row["never"], row["fewest_lost"] == "never", row["pattern"]) == (never, never, None)
+    assert [each for each in table if each["series_pattern"]] == [row]
+    with pytest.raises(AssertionError, match="enabled: "):
+        documented_test(table, monkeypatch)()
+    (file,) = Path("out").glob("several-winners-series-*.toml")
+    *earlier, last = decmesh.run(file).epochs.enabled.sum(axis=1)
+    assert max(earlier, default=0) <= 1 < last
+
+
+@pytest.mark.parametrize("rule", ["Ballot", "Bonus", "CautiousLease"])
+def test_a_safe_rule_passes_the_documented_test(rule, monkeypatch):
+    documented_test(measure(rule), monkeypatch)()
+
+
+def test_a_limited_search_gets_the_sample_and_fails_the_documented_test(monkeypatch):
+    monkeypatch.setattr("decmesh.studies.consensus.exact.budget.WORK_MAX", 300_000)
+    table = measure("Takeover")
+    row = several_winners(table)
+    assert row["fewest_lost"].startswith("not with up to")
+    assert row["series_pattern"]
+    row["series_pattern"] = None
+    with pytest.raises(AssertionError, match="not with up to"):
+        documented_test(table, monkeypatch)()
+
+
+@pytest.mark.parametrize(("graph", "boards", "arcs"), [("line", 3, 1), ("ring", 4, 2)])
+@pytest.mark.parametrize("timeout", [3, 40])
+def test_a_timeout_is_shrunk_to_one_cut_of_its_length(graph, boards, arcs, timeout):
+    network = SeriesNetwork(case(f"rules:Takeover/timeout={timeout}", graph, boards, 4))
+    series = series_sample.sample(network).failure
+    assert series.only_loses_frames
+    assert [len(each.lost) for each in series.elections] == [4 * arcs] * timeout
+
+
+def test_random_series_have_the_same_winners_on_the_robot():
+    """Max-consensus has several winners under most faults, and they depend on each frame."""
+    network, random = SeriesNetwork(case(rounds=3)), Random(1)
+    kind = series_sample._Kind(1, 6, (1, 2), late=True, restarts=True)
+    obstacles = []
+    for _ in range(12):
+        elections = series_sample._series(network, kind, random)
+        winners = list(network.winners(elections))
+        if ends := [count for count, each in enumerate(winners, 1) if len(each) > 1]:
+            series = Series(tuple(elections[: ends[-1]]), winners[ends[-1] - 1])
+            obstacles.append(_reproduced_series(network.case, series, "").obstacle)
+    assert obstacles.count(None) >= 5
+    assert all(each is None or "one tick" in each for each in obstacles)
+
+
+def test_the_terminal_qualifies_never_and_names_a_failing_scenario(tmp_path):
+    run = partial(command, cwd=tmp_path)
+    options = "--exact --boards 3 --protocol rules:NoGaps --out out"
+    printed = run("measure", "consensus", *options.split()).stdout
+    assert re.search(r"several winners +not by .*\n +loss alone *\n +in a series", printed)
+    assert "knee is unplugged" in printed
+    assert max(map(len, printed.splitlines())) <= 80
+    name = re.search(r"scenario: (several-winners-series\S+)", printed)[1]
+    assert "several_enabled == 0 is violated" in run("run", f"out/{name}", "--twin").stdout
+
+
+def test_a_series_on_another_network_has_a_reason_for_its_missing_scenario(tmp_path):
+    options = "--exact --graph ring --boards 3 --rounds 2 --protocol rules:Takeover --json"
+    process = command("measure", "consensus", *options.split(), cwd=tmp_path)
+    (scenario,) = json.loads(process.stdout)["scenarios"]
+    assert (process.returncode, scenario["file"]) == (ExitCode.OK, None)
+    assert "line of three" in scenario["obstacle"]
+
+
+@pytest.mark.usefixtures("_few_series")
+def test_an_exception_in_a_series_is_noted_and_keeps_the_search(caplog):
+    row = several_winners(measure("OneMessageEach", rounds=2))
+    assert (row["never"], row["series_pattern"]) == (True, None)
+    assert re.search(r"sampled series.*AssertionError", caplog.text)
