@@ -15,6 +15,8 @@ from decmesh.studies.consensus.rule_network import ProtocolFailedError
 
 VOTES_MAX = 300_000
 """The budget. A series that needs hundreds of elections can keep unnecessary faults."""
+_SLIDING_SPAN_MAX = 3
+"""Shorter spans are tried at every position, because a rule can repeat its states in a cycle."""
 
 Change = Callable[[Conditions], Conditions | None]
 """Returns the simpler election, or None to remove it."""
@@ -29,7 +31,8 @@ def shrunk(network: SeriesNetwork, series: Series) -> Series:
         previous = series
         for span in _spans(len(series.elections)):
             for change in _changes(network, series):
-                for start in reversed(range(0, len(series.elections), span)):
+                step = 1 if span <= _SLIDING_SPAN_MAX else span
+                for start in reversed(range(0, len(series.elections), step)):
                     if network.elections_run > limit:
                         return series
                     series = _changed(network, series, change, slice(start, start + span))

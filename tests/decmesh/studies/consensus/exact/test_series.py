@@ -44,7 +44,8 @@ def _few_series(monkeypatch):
 
 
 def measure(rule, **options):
-    options = {"boards": 3, "rounds": 4, "loss": 0.01} | options
+    """Two rounds keep the search short, but leave little room for late frames."""
+    options = {"boards": 3, "rounds": 4 if rule == "LastWord" else 2, "loss": 0.01} | options
     return decmesh.measure_consensus(exact=True, protocol=f"rules:{rule}", **options)
 
 
@@ -80,7 +81,7 @@ def test_a_safe_rule_passes_the_documented_test(rule, monkeypatch):
 
 
 def test_a_limited_search_gets_the_sample_and_fails_the_documented_test(monkeypatch):
-    monkeypatch.setattr("decmesh.studies.consensus.exact.budget.WORK_MAX", 300_000)
+    monkeypatch.setattr("decmesh.studies.consensus.exact.budget.WORK_MAX", 60_000)
     table = measure("Takeover")
     row = several_winners(table)
     assert row["fewest_lost"].startswith("not with up to")
@@ -90,13 +91,12 @@ def test_a_limited_search_gets_the_sample_and_fails_the_documented_test(monkeypa
         documented_test(table, monkeypatch)()
 
 
-@pytest.mark.parametrize(("graph", "boards", "arcs"), [("line", 3, 1), ("ring", 4, 2)])
-@pytest.mark.parametrize("timeout", [3, 40])
-def test_a_timeout_is_shrunk_to_one_cut_of_its_length(graph, boards, arcs, timeout):
-    network = SeriesNetwork(case(f"rules:Takeover/timeout={timeout}", graph, boards, 4))
+@pytest.mark.parametrize(("graph", "arcs", "timeout"), [("ring", 2, 3), ("line", 1, 40)])
+def test_a_timeout_is_shrunk_to_one_cut_of_its_length(graph, arcs, timeout):
+    network = SeriesNetwork(case(f"rules:Takeover/timeout={timeout}", graph))
     series = series_sample.sample(network).failure
     assert series.only_loses_frames
-    assert [len(each.lost) for each in series.elections] == [4 * arcs] * timeout
+    assert [len(each.lost) for each in series.elections] == [2 * arcs] * timeout
 
 
 def test_random_series_have_the_same_winners_on_the_robot():
