@@ -16,6 +16,7 @@ from decmesh.studies.consensus.exact.series_text import series_lines
 from decmesh.tabular.csv_file import write_csv_records
 
 CSV = "exact.csv"
+_RULE_FAILS = "the rule fails in a series: "
 NEVER, NOT_AT_FIRST = "never", "not in the first election"
 NOT_WITH_THESE = "not with these urgencies"
 PERIOD_S = 0.1
@@ -61,7 +62,14 @@ class ExactRow(NamedTuple):
     pattern: str | None = None
     """A smallest failing pattern, also if it needs a tie; else a sampled one, or None."""
     series_pattern: str | None = None
-    """A sampled series of elections that ends with several winners, or None."""
+    """A sampled series of elections that ends with several winners, else the rule's exception or
+    invalid vote in a series, or None.
+    """
+
+    @property
+    def rule_fails(self) -> bool:
+        """Whether `series_pattern` reports an error of the rule, and not several winners."""
+        return (self.series_pattern or "").startswith(_RULE_FAILS)
 
 
 def rows_of(result: ExactResult) -> Iterator[ExactRow]:
@@ -72,7 +80,10 @@ def rows_of(result: ExactResult) -> Iterator[ExactRow]:
         example = smallest_example(found) or found.sampled
         series = result.series(outcome)
         fails_later = bool(found.later or scope.drifts or (series and series.only_loses_frames))
-        series_pattern = series and "; ".join(series_lines(case, series))
+        error = result.series_error(outcome)
+        series_pattern = (
+            "; ".join(series_lines(case, series)) if series else error and _RULE_FAILS + error
+        )
         for loss, mean, worst in found.risks:
             yield ExactRow(
                 graph=case.network,

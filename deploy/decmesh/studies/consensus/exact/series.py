@@ -8,14 +8,15 @@
 """
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.results import Conditions, LostFrame, Series
 from decmesh.studies.consensus.exact.verification import election_frames
 from decmesh.studies.consensus.rule_network import Wiring
-from module_agent.firmware.controller import FaultError
+from module_agent.firmware.controller import ElectionRule, FaultError
 from module_agent.firmware.election.epochs import Election, ReceivedGossip
+from module_agent.firmware.election.protocols import NodeConfig
 
 PERIOD_TICKS = 100
 PAUSE_TICKS = 50
@@ -28,9 +29,12 @@ def period_ticks(case: ConsensusCase) -> int:
 
 
 class SeriesNetwork:
-    """Runs series on the network of one case."""
+    """Runs series on the network of one case, with rules from `factory` or else its protocol."""
 
-    def __init__(self, case: ConsensusCase) -> None:
+    def __init__(
+        self, case: ConsensusCase, factory: Callable[[NodeConfig], ElectionRule] | None = None
+    ) -> None:
+        self._factory = factory
         self.case = case._replace(watched_rounds=period_ticks(case) - 1)
         self._wiring = Wiring(self.case)
         frames: dict[tuple[int, int], set[LostFrame]] = defaultdict(set)
@@ -42,13 +46,13 @@ class SeriesNetwork:
 
     def winners(self, elections: Sequence[Conditions]) -> Iterator[tuple[int, ...]]:
         """Run elections on new boards, and yield their winners. Raises `ProtocolFailedError`."""
-        boards = dict(enumerate(self._wiring.elections()))
+        boards = {n: self._wiring.election(n, self._factory) for n in range(self.case.boards)}
         for epoch, conditions in enumerate(elections):
             for board in range(self.case.boards):
                 if board in conditions.absent:
                     boards.pop(board, None)
                 elif board in conditions.restarted or board not in boards:
-                    boards[board] = self._wiring.election(board)
+                    boards[board] = self._wiring.election(board, self._factory)
                     boards[board].disable()
             self.elections_run += 1
             self._elect(boards, epoch, conditions)
@@ -67,14 +71,14 @@ class SeriesNetwork:
         due: dict[tuple[int, int], list[ReceivedGossip]] = defaultdict(list)
         for round_ in range(self.case.rounds + 1):
             sent = {board: election.sent for board, election in boards.items()}
+            tick, rosters = epoch * self.case.period_ticks + round_, wiring.links(round_)
             for board, election in boards.items():
                 senders = wiring.senders[board]
-                links = [link for link in wiring.links(round_)[board] if senders[link] in boards]
+                links = [link for link in rosters[board] if senders[link] in boards]
                 for link in links:
                     if round_ and (round_, senders[link], board) not in lost:
                         arrival = round_ + delays.get((senders[link], board), 0)
                         due[arrival, board].append(ReceivedGossip(link, sent[senders[link]]))
-                tick = epoch * self.case.period_ticks + round_
                 try:
                     election.tick(tick, conditions.urgencies[board], due[round_, board], links)
                 except FaultError as fault:

@@ -9,10 +9,12 @@ and the case determine the sample, so its result is the same on every machine.
 """
 
 from collections.abc import Iterator
+from functools import partial
 from math import ceil
 from random import Random
 from typing import NamedTuple
 
+from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.other_values import random_elections
 from decmesh.studies.consensus.exact.results import (
     Conditions,
@@ -21,9 +23,11 @@ from decmesh.studies.consensus.exact.results import (
     Outcome,
     SeriesSample,
 )
+from decmesh.studies.consensus.exact.rule_modules import RuleModules
 from decmesh.studies.consensus.exact.series import SeriesNetwork
 from decmesh.studies.consensus.exact.series_shrinking import shrunk
 from decmesh.studies.consensus.rule_network import ProtocolFailedError
+from module_agent.custom.sandbox import SandboxedRule
 
 
 class _Kind(NamedTuple):
@@ -60,10 +64,27 @@ def with_series(result: ExactResult) -> ExactResult:
     is_refuted = found.distinct.example or found.tied.example or found.sampled
     if result.case.variant.protocol.source is None or is_refuted:
         return result
-    return result._replace(sample=sample(SeriesNetwork(result.case)))
+    return result._replace(sample=sample(result.case))
 
 
-def sample(network: SeriesNetwork) -> SeriesSample:
+def sample(case: ConsensusCase) -> SeriesSample:
+    """Return the sample for a custom rule that the search has accepted.
+
+    Private modules for each board would double the time. One copy for all boards is equivalent
+    unless it holds state, which the search has excluded only for a first election.
+    """
+    protocol = case.variant.protocol
+    assert protocol.source is not None
+    rule = RuleModules(protocol.source)
+    if not rule.initial.caches:
+        factory = partial(SandboxedRule, rule.cls, params=dict(protocol.params))
+        found = rule.modules.call(_sample, SeriesNetwork(case, factory))
+        if not (rule.modules.call(rule.changed_variable) or rule.modules.call(rule.new_imports)):
+            return found
+    return _sample(SeriesNetwork(case))
+
+
+def _sample(network: SeriesNetwork) -> SeriesSample:
     """Run series until one has several winners, and shrink that one."""
     error = None
     for elections in _all_series(network):

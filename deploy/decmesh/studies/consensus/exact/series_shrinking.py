@@ -7,7 +7,7 @@ whole series, and then on ever shorter spans, which keeps a lasting fault in one
 
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 
 from decmesh.studies.consensus.exact.results import Conditions, LostFrame, Series
 from decmesh.studies.consensus.exact.series import SeriesNetwork
@@ -27,6 +27,13 @@ def shrunk(network: SeriesNetwork, series: Series) -> Series:
     case = network.case
     limit = network.elections_run + VOTES_MAX // (case.boards * (case.rounds + 1))
     previous = None
+
+    @cache  # Different changes often give the same series.
+    def failure(elections: tuple[Conditions, ...]) -> Series | None:
+        with suppress(ProtocolFailedError):
+            return network.failure(elections)
+        return None
+
     while series != previous:
         previous = series
         for span in _spans(len(series.elections)):
@@ -35,7 +42,11 @@ def shrunk(network: SeriesNetwork, series: Series) -> Series:
                 for start in reversed(range(0, len(series.elections), step)):
                     if network.elections_run > limit:
                         return series
-                    series = _changed(network, series, change, slice(start, start + span))
+                    if _is_inside_a_run(series, start, span):
+                        continue
+                    elections = _changed(series, change, slice(start, start + span))
+                    if elections != series.elections:
+                        series = failure(elections) or series
     return series
 
 
@@ -46,16 +57,19 @@ def _spans(length: int) -> Iterator[int]:
     yield 1
 
 
-def _changed(network: SeriesNetwork, series: Series, change: Change, span: slice) -> Series:
-    """Return the series with a change in a span if it still fails, and else as it is."""
+def _is_inside_a_run(series: Series, start: int, span: int) -> bool:
+    """Equal elections are changed only from their ends, or a timeout would take quadratic time."""
+    if start == 0 or start + span >= len(series.elections):
+        return False
+    return len(set(series.elections[start - 1 : start + span + 1])) == 1
+
+
+def _changed(series: Series, change: Change, span: slice) -> tuple[Conditions, ...]:
     elections = list(series.elections)
     elections[span] = filter(None, map(change, elections[span]))
     if elections:
         elections[0] = elections[0].with_all_boards()
-    if tuple(elections) != series.elections:
-        with suppress(ProtocolFailedError):
-            return network.failure(elections) or series
-    return series
+    return tuple(elections)
 
 
 def _changes(network: SeriesNetwork, series: Series) -> Iterator[Change]:

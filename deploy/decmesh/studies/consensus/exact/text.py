@@ -97,6 +97,8 @@ def _absence(row: ExactRow) -> str:
     """State when an outcome does not occur. A bare `never` must not stand beside a failure."""
     if row.fewest_lost == NEVER and row.pattern:
         return "not without\na tie"
+    if row.fewest_lost == NEVER and row.rule_fails:
+        return "rule fails\nin a series"
     if row.fewest_lost == NEVER and row.series_pattern:
         return "not by\nloss alone"
     return str(row.fewest_lost).replace(" first", "\nfirst").replace(" urg", "\nurg")
@@ -181,6 +183,8 @@ def _sample(result: ExactResult) -> Iterator[str]:
             f"A sample of {result.sample.elections:,} elections in series, with lasting cuts, late"
             " frames and restarts, had none with several winners."
         )
+    if result.sample and result.sample.error:
+        yield "The rule failed in at least one series, whose rest is not checked."
 
 
 def _series(

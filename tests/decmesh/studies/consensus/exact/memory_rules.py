@@ -167,3 +167,14 @@ class OneMessageEach(Ballot):
     def vote(self, now):
         assert now.messages or not (now.number and now.complete)
         return super().vote(now)
+
+
+class LateOwner(Ballot):
+    """Safe if each board has its own class, which it changes only after the first election."""
+
+    owner = None
+
+    def leads(self, now, elected):
+        if now.epoch and LateOwner.owner is None:
+            LateOwner.owner = self.index
+        return elected or LateOwner.owner not in (None, self.index)

@@ -93,10 +93,15 @@ def test_a_limited_search_gets_the_sample_and_fails_the_documented_test(monkeypa
 
 @pytest.mark.parametrize(("graph", "arcs", "timeout"), [("ring", 2, 3), ("line", 1, 40)])
 def test_a_timeout_is_shrunk_to_one_cut_of_its_length(graph, arcs, timeout):
-    network = SeriesNetwork(case(f"rules:Takeover/timeout={timeout}", graph))
-    series = series_sample.sample(network).failure
+    series = series_sample.sample(case(f"rules:Takeover/timeout={timeout}", graph)).failure
     assert series.only_loses_frames
     assert [len(each.lost) for each in series.elections] == [2 * arcs] * timeout
+
+
+@pytest.mark.usefixtures("_few_series")
+def test_boards_share_no_class_variable_that_changes_only_in_a_series():
+    found = series_sample.sample(case("rules:LateOwner"))
+    assert (found.failure, found.error) == (None, None)
 
 
 def test_random_series_have_the_same_winners_on_the_robot():
@@ -116,7 +121,7 @@ def test_random_series_have_the_same_winners_on_the_robot():
 
 def test_the_terminal_qualifies_never_and_names_a_failing_scenario(tmp_path):
     run = partial(command, cwd=tmp_path)
-    options = "--exact --boards 3 --protocol rules:NoGaps --out out"
+    options = "--exact --boards 3 --rounds 2 --protocol rules:NoGaps --out out"
     printed = run("measure", "consensus", *options.split()).stdout
     assert re.search(r"several winners +not by .*\n +loss alone *\n +in a series", printed)
     assert "knee is unplugged" in printed
@@ -134,7 +139,9 @@ def test_a_series_on_another_network_has_a_reason_for_its_missing_scenario(tmp_p
 
 
 @pytest.mark.usefixtures("_few_series")
-def test_an_exception_in_a_series_is_noted_and_keeps_the_search(caplog):
-    row = several_winners(measure("OneMessageEach", rounds=2))
-    assert (row["never"], row["series_pattern"]) == (True, None)
+def test_an_exception_in_a_series_fails_the_documented_test(caplog, monkeypatch):
+    table = measure("OneMessageEach", rounds=2)
+    assert several_winners(table)["never"]
+    with pytest.raises(AssertionError, match=r"rule fails in a series: .*AssertionError"):
+        documented_test(table, monkeypatch)()
     assert re.search(r"sampled series.*AssertionError", caplog.text)
