@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from decmesh.launch import folder_mirror, forks
-from decmesh.launch.scratch_folder import PREFIX, call_in_scratch_folder
+from decmesh.launch.scratch_folder import PREFIX, call_in_scratch_folder, original_path
 from protocol.process.line_process import LineProcess
 
 pytestmark = pytest.mark.slow
@@ -51,7 +51,9 @@ def test_a_json_program_starts_in_the_mirror_of_its_own_folder(folder, monkeypat
     def work():
         process = LineProcess(["/bin/sh", "-c", f"echo $({SCRIPT}); read _"], folder)
         try:
-            return process._process.stdout.readline().decode().split()
+            output = process._process.stdout
+            os.set_blocking(output.fileno(), True)
+            return output.readline().decode().split()
         finally:
             process.stop()
 
@@ -66,6 +68,11 @@ def test_beyond_a_bound_all_is_readable_and_there_is_a_note(monkeypatch, bound):
     output, note = call_in_scratch_folder(program, 60)
     assert output == list("01234")
     assert "no scratch copy of" in note
+
+
+def test_a_copy_is_traced_to_its_original(folder):
+    found, _ = call_in_scratch_folder(lambda: original_path(Path("logs/log").resolve()), 60)
+    assert found == folder / "logs/log"
 
 
 def test_the_folder_of_a_killed_command_is_removed(folder):
