@@ -11,6 +11,7 @@ from typing import Any
 
 import zenoh
 
+from plant_server.process.custom_endpoints import Endpoint, locators
 from protocol.process.streams import one_line
 from protocol.process.text_file import TextFileError, read_text
 from protocol.robot.scenario import ScenarioError
@@ -65,12 +66,13 @@ def with_custom_config(session: dict[str, Any], file: Path) -> dict[str, Any]:
             table = table.setdefault(name, {})
         is_appended = path in (CONNECT_ENDPOINTS, LISTEN_ENDPOINTS)
         table[last] = [*table[last], *_peer_endpoints(value)] if is_appended else value
-    added = len(merged["connect"]["endpoints"]) - len(session["connect"]["endpoints"])
+    dialled, own = (locators(each["connect"]["endpoints"]) for each in (merged, session))
+    added = len(dialled) - len(own)
     merged["transport"]["unicast"]["max_sessions"] += added
     return merged
 
 
-def _peer_endpoints(endpoints: list[str] | dict[str, list[str] | None]) -> list[str]:
+def _peer_endpoints(endpoints: list[Endpoint] | dict[str, list[Endpoint] | None]) -> list[Endpoint]:
     """Return the endpoints that apply to the plant, which is a peer. They can be given by mode."""
     return (endpoints.get("peer") or []) if isinstance(endpoints, dict) else endpoints
 

@@ -1,8 +1,7 @@
-"""The processes of an external program continue for as long as the follow-up is extended."""
+"""The processes of an external program restart for each further stage of the follow-up."""
 
 import re
 import time
-from contextlib import contextmanager
 from pathlib import Path
 
 import psutil
@@ -27,15 +26,14 @@ UNSTABLE["board.ankle.servo.ki_per_s"] = 2.7
 @pytest.fixture
 def runs(monkeypatch):
     """The trajectories of the finished runs in processes, before they are cut."""
-    found, staged_run = [], process_run.staged_run
+    found, run_stage = [], process_run.run_stage
 
-    @contextmanager
-    def watched(scenario, ticks, folder, *options):
-        with staged_run(scenario, ticks, folder, *options) as staged:
-            yield staged
+    def watched(scenario, folder, *options):
+        code = run_stage(scenario, folder, *options)
         found.append(collect(RecordSource(Path(folder))).trajectory)
+        return code
 
-    monkeypatch.setattr(process_run, "staged_run", watched)
+    monkeypatch.setattr(process_run, "run_stage", watched)
     return found
 
 
@@ -48,19 +46,21 @@ def short_stages(monkeypatch):
 
 def assert_all_ended(output):
     pids = [int(pid) for pid in re.findall(r"\(pid (\d+)\)", output)]
-    assert len(pids) == 4
+    assert pids
+    assert len(pids) % 4 == 0
     assert not any(map(psutil.pid_exists, pids))
 
 
 def test_a_growing_sway_fails_as_in_process_and_the_boards_then_end(tmp_path, runs, capfd):
     (expected,) = api.test("paper", set=SHORT | UNSTABLE, out=tmp_path / "a", workers=1).checks
     settings = SHORT | UNSTABLE | {"board.hip.command": BUILT_IN}
-    (check,) = api.test("paper", set=settings, out=tmp_path / "b").checks
+    result = api.test("paper", set=settings, out=tmp_path / "b")
+    (check,) = result.checks
     assert (check.status, check.reasons) == ("fail", expected.reasons)
     assert "40 s longer" in check.message
-    (run,) = runs
-    assert run.ending == "complete"
-    assert run.ticks * run.tick_s < 81  # The next stage has not run.
+    assert [run.ticks for run in runs] == [run.scenario.run.ticks for run in runs]
+    assert [run.ticks * run.tick_s for run in runs] == pytest.approx([21, 41])
+    assert "restarted for 41 s" in " ".join(result.notes)
     output = capfd.readouterr().err
     assert "stopped" not in output
     assert_all_ended(output)
@@ -74,7 +74,8 @@ def test_an_error_in_the_added_time_leaves_the_verdict(tmp_path, runs, error):
     assert result.status == "pass"
     assert "hip failed at 3.5" in " ".join(result.notes)
     assert error == "exit" or TEXTS[error] in " ".join(result.notes)
-    assert runs[0].ticks < 1000  # The rest of the stage would be no evidence.
+    assert [run.ticks for run in runs[:2]] == [400, 600]
+    assert "restarted for 3 s, then 5 s" in " ".join(result.notes)
 
 
 @pytest.mark.usefixtures("short_stages")

@@ -1,61 +1,45 @@
-"""A run in processes that lasts only as long as its caller needs it.
+"""One stage of a test in processes: a complete run, from the first tick to the announced last."""
 
-The plant pauses after each stage (`plant_server.process.stages`), so that its spool can be read.
-"""
-
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+import time
+from collections.abc import Sequence
 from pathlib import Path
 
+from decmesh.children import POLL_S
 from decmesh.launch.processes import PLANT, LaunchWatch, Processes
 from decmesh.launch.run import on_free_ports
 from protocol.robot.scenario import Scenario
 
-MARGIN_TICKS = 50
-"""A stage is longer by this, because a board reports on its ticks later, and on several at once."""
 FINISH_TIMEOUT_S = 15.0
-"""The time for the plant to wait for its boards and close its spool. Then it is stopped."""
+"""The time for the programs to write their reports, or for a stopped plant to close its spool."""
 
 
-class StagedRun:
-    """The processes of a run that pauses between its stages."""
-
-    def __init__(self, processes: Processes, ticks: int) -> None:
-        self._processes, self._ticks = processes, ticks
-        self.folder = processes.folder
-
-    def record_until(self, ticks: int) -> int | None:
-        """Wait until the spool has so many ticks. If the run has ended, return its exit code.
-
-        Raises `RunFailedError` if the run cannot begin.
-        """
-        processes = self._processes
-        if (code := processes.wait_for_pause()) is not None or ticks <= self._ticks:
-            return code
-        self._ticks = ticks
-        processes.end_pause(f"continue {ticks + MARGIN_TICKS}")
-        return processes.wait_for_pause()
-
-    def stop(self) -> None:
-        """End a run whose tick is blocked, and wait until the plant has closed its spool."""
-        children = self._processes.children
-        children.by_name[PLANT].process.terminate()
-        children.wait(PLANT, FINISH_TIMEOUT_S)
+class BlockedError(Exception):
+    """Raised by a watch to end a run whose tick is blocked, but keep its spool."""
 
 
-@contextmanager
-def staged_run(
-    scenario: Scenario, ticks: int, folder: Path, watch: LaunchWatch, plant_options: Sequence[str]
-) -> Iterator[StagedRun]:
-    """Start a run whose first stage has `ticks`, and complete it at the end of the block.
+def run_stage(
+    scenario: Scenario, folder: Path, watch: LaunchWatch, plant_options: Sequence[str]
+) -> int:
+    """Run a scenario, let its external programs exit, and return the plant's exit code.
 
-    An exception stops it instead. Raises `RunFailedError` if it cannot start.
+    Raises `RunFailedError` if the run cannot begin.
     """
-    options = [*plant_options, "--first-stage", str(ticks + MARGIN_TICKS)]
     with (
         on_free_ports(scenario, folder, watch) as placed,
-        Processes(placed, folder, watch, options) as processes,
+        Processes(placed, folder, watch, plant_options) as processes,
     ):
-        yield StagedRun(processes, ticks)
-        processes.end_pause("finish")
-        processes.children.wait(PLANT, FINISH_TIMEOUT_S)
+        children = processes.children
+        try:
+            code = processes.wait()
+        except BlockedError:
+            children.by_name[PLANT].process.terminate()
+            children.wait(PLANT, FINISH_TIMEOUT_S)
+            raise
+        deadline_s = time.monotonic() + FINISH_TIMEOUT_S
+        for joint in scenario.rig.commands.keys() & children.by_name.keys():
+            while children.exit_code(joint) is None:
+                if time.monotonic() >= deadline_s:
+                    watch.on_line(f"stopping {joint}, whose program did not exit after the run")
+                    break
+                children.read_output(POLL_S)
+        return code

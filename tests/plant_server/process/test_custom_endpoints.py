@@ -104,3 +104,18 @@ def test_a_link_that_is_older_than_the_listener_counts():
             dialled = DialledEndpoints(session, [endpoint])
     assert not session.info.declare_link_events_listener.call_args.kwargs["history"]
     assert dialled.never_reached(may_wait=True) == []
+
+
+@pytest.mark.parametrize(("strategy", "missed"), [("allOf", ["tcp/127.0.0.1:2"]), ("oneOf", [])])
+def test_a_group_is_reached_as_its_strategy_requires(monkeypatch, strategy, missed):
+    monkeypatch.setattr(custom_endpoints, "CONNECT_WITHIN_S", 0.0)
+    monkeypatch.setattr(custom_endpoints, "_tcp_peers", lambda: ["tcp/127.0.0.1:1"])
+    group = {"strategy": strategy, "locators": ["tcp/127.0.0.1:1", "tcp/127.0.0.1:2"]}
+    assert DialledEndpoints(Mock(), [group]).never_reached(may_wait=True) == missed
+
+
+@pytest.mark.parametrize("step", ["_tcp_peers", "locators"])
+def test_a_failure_to_compose_the_notes_is_a_note(monkeypatch, step):
+    monkeypatch.setattr(custom_endpoints, step, Mock(side_effect=RuntimeError("denied")))
+    notes = DialledEndpoints(Mock(), ["tcp/127.0.0.1:1"]).notes(FILE, may_wait=False)
+    assert notes == [f"{FILE}: cannot check which endpoints were reached: denied"]
