@@ -57,10 +57,10 @@ class SeededNoise(Upright):
 
 
 class UnseededNoise(Upright):
-    """Models a slightly noisy motor. No two runs are alike."""
+    """Models a noisy motor. No two runs are alike."""
 
     def torque_nm(self, seen):
-        return super().torque_nm(seen) + random.gauss(0, 0.2)
+        return super().torque_nm(seen) + random.gauss(0, 1)
 
 
 class Integrator(Upright):
