@@ -19,8 +19,8 @@ from tests.system.test_rejected_frames import FAULTY_HIP, TEXTS
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 SHORT = {"run.duration_s": 1, "run.tick_ms": 5}
-UNSTABLE = {"board.*.initial_deg": 0.0, "board.ankle.initial_deg": -0.2}
-UNSTABLE["board.ankle.servo.ki_per_s"] = 2.7
+UNSTABLE = {"board.*.initial_deg": 0.0, "board.ankle.initial_deg": -1.0}
+UNSTABLE |= {"board.ankle.servo.ki_per_s": 2.7, "allow": ["sole-exceeded"]}
 
 
 @pytest.fixture
