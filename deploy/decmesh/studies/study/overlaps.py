@@ -12,6 +12,7 @@ names, such as `kd_s` and `kd_nm_s_rad`.
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from copy import deepcopy
 from functools import lru_cache
 from typing import Any
 
@@ -27,6 +28,7 @@ from decmesh.scenario.settings import (
 )
 from decmesh.scenario.uses import STUDY
 from decmesh.studies.study.design import DesignError, KeyGroup, Point, ValueRange, VariedKey
+from decmesh.studies.study.protocol_parameters import dropped_parameters
 from decmesh.studies.study.source import StudySource, load_source, tables_of, written
 from module_agent.firmware.config import Source
 from protocol.robot.scenario import ScenarioError
@@ -45,13 +47,23 @@ class SettingOrder:
         """Store the `settings` that apply to all runs."""
         self._settings = list(settings)
         self._tree: dict[str, Any] = {}
+        self._written: dict[str, Any] = {}
         with suppress(ScenarioError, RecursionError):  # Loading a run reports the error.
-            self._tree = written(source).tree
+            self._written = written(source).tree
+            self._tree = deepcopy(self._written)
             for setting in settings:
                 list(apply_setting(self._tree, setting))
 
     def for_point(self, point: Point) -> list[str]:
         """Return the common settings and those of a point, to be applied from first to last."""
+        ordered = self._ordered(point)
+        return [*ordered, *dropped_parameters(self._written, point, ordered).settings]
+
+    def notes_for(self, point: Point) -> Sequence[str]:
+        """Return the notes on the values that the run of a point leaves out."""
+        return dropped_parameters(self._written, point, self._ordered(point)).notes
+
+    def _ordered(self, point: Point) -> list[str]:
         ordered = list(self._settings)
         for key, value in point.items():
             new = f"{key}={value}"
