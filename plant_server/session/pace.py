@@ -5,8 +5,8 @@ Rule 1: tick k is due k tick lengths, divided by the pace, after tick 0, so late
 Rule 2: a late run catches up as fast as it can. If it is more than `SLIP_S` late, the schedule
         slips instead and the lost time is added up. This quantifies a slow host and avoids a burst
         of ticks after a pause in a debugger.
-Rule 3: a paused run waits between two ticks indefinitely. No result depends on the pause, so it is
-        not recorded.
+Rule 3: a paused run waits between two ticks indefinitely. No simulated result depends on the
+        pause.
 
 The caller supplies the time and does the waiting.
 """

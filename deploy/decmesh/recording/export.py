@@ -50,10 +50,15 @@ ABSENT = "absent"
 
 
 def tables(
-    recording: Recording, on_tick: Callable[[int], None] = lambda _tick: None
+    recording: Recording,
+    on_tick: Callable[[int], None] = lambda _tick: None,
+    measure_elections: Callable[[Recording], Table] = lambda _recording: {},
 ) -> dict[str, Iterator[Table]]:
-    """Return the tables `ticks`, `epochs` and `events`, each as an iterator over blocks of rows."""
-    run, elections = recording.trajectory, recording.epochs
+    """Return the tables `ticks`, `epochs` and `events`, each as an iterator over blocks of rows.
+
+    `measure_elections` returns the last columns of `epochs`, for a planar robot or a leg.
+    """
+    run = recording.trajectory
     size = max(1, CELLS_PER_BLOCK // len(run.joints))
 
     def ticks() -> Iterator[Table]:
@@ -61,15 +66,18 @@ def tables(
             yield dict(_ticks(recording, rows))
             on_tick(run.start_tick + rows.stop)
 
+    def elections(part: Recording, joints: list[str]) -> Iterator[Table]:
+        if part.epochs is not None:
+            appended = measure_elections(part)
+            for rows in blocks(len(part.epochs.number), size):
+                measured = {name: column[rows] for name, column in appended.items()}
+                yield dict(_epochs(part.epochs, joints, rows)) | measured
+
     def epochs() -> Iterator[Table]:
-        if elections is not None:
-            for rows in blocks(len(elections.number), size):
-                yield dict(_epochs(elections, run.joints, rows))
+        yield from elections(recording, run.joints)
         for leg, side in enumerate(SIDE_NAMES if run.scenario.has_two_legs else ()):
-            if (in_leg := leg_recording(recording, leg).epochs) is not None:
-                for rows in blocks(len(in_leg.number), size):
-                    sides = np.full(rows.stop - rows.start, side, "U5")
-                    yield {"leg": sides, **dict(_epochs(in_leg, list(PITCH_JOINTS), rows))}
+            for block in elections(leg_recording(recording, leg), list(PITCH_JOINTS)):
+                yield {"leg": np.full(len(block["epoch"]), side, "U5"), **block}
 
     return {"ticks": ticks(), "epochs": epochs(), "events": iter([_events(recording)])}
 

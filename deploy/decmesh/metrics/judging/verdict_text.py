@@ -1,5 +1,6 @@
 """The verdict and the warnings of a run in words, for the terminal, the report and the page."""
 
+import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from decmesh.metrics.judging.judgement import Reason, status_for
@@ -7,6 +8,9 @@ from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from protocol.counts import counted
 
 SHOWN_PER_KIND = 8
+_CAUSES = re.compile(r"; (\d[\d,]* caused by [^;]*?)(?:; (.*))? \[failed-elections\]$")
+_NEXT_CAUSE = re.compile(r", (\d[\d,]*|others|some) by ")
+"""These two follow the wording of `FailedElections.text`."""
 
 
 def verdict_text(
@@ -60,6 +64,16 @@ def warning_lines(warnings: Iterable[RunVerdict]) -> Iterator[str]:
         yield from (_with_kind(line, kind) for line in lines[:SHOWN_PER_KIND])
         if len(lines) > SHOWN_PER_KIND:
             yield f"{len(lines) - SHOWN_PER_KIND} more of the kind {kind}; see summary.json"
+
+
+def with_cause_lines(warning: str) -> str:
+    """Give each counted cause of failed elections its own line, in one of the `warning_lines`."""
+    if (match := _CAUSES.search(warning)) is None:
+        return warning
+    heading = _with_kind(warning[: match.start()], VerdictKind.FAILED_ELECTIONS.value)
+    causes = _NEXT_CAUSE.sub(r"\n\1 caused by ", match[1])
+    causes = causes.replace("some caused by several", "some had several of these causes")
+    return "\n".join(filter(None, [heading, causes, match[2]]))
 
 
 def _with_kind(message: str, kind: str) -> str:

@@ -6,10 +6,10 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.network.election_latency import ElectionLatency
+from decmesh.metrics.network.election_latency import ElectionLatency, PlantWaiting
 from decmesh.metrics.network.latency import spread
 from decmesh.metrics.network.time_to_leader import TimeToLeader
-from decmesh.tabular.columns import Floats
+from decmesh.tabular.columns import Floats, Integers
 from decmesh.tabular.percentiles import histogram_percentiles
 
 Percentiles = dict[str, float]
@@ -34,6 +34,15 @@ class LatencySummary(NamedTuple):
     """Total size of those frames; None in a wireless election, which is analogue."""
     elections_covered: dict[str, int]
     """For each of the six keys above, the number of elections that its percentiles cover."""
+    wall_latency_halted: int
+    """Elections that `wall_latency_ms` omits, because the plant paused or waited for a process to
+    start or end before they agreed."""
+    wall_decision_halted: int
+    """Elections that `wall_decision_ms` omits for the same reason."""
+    wall_paced: bool
+    """Whether the wall-clock times of a lockstep run include waiting for its pace."""
+    contested_latency_ms: Percentiles | None
+    """`latency_ms` without the epochs that began in agreement, which take 0 rounds."""
 
     def percentiles(self, key: str) -> Percentiles | None:
         """Return the percentiles of a key of `elections_covered`."""
@@ -56,8 +65,10 @@ class LeaderSummary(NamedTuple):
     """Number of those epochs that no correct decision followed."""
 
 
-def latency_summary(latency: ElectionLatency) -> LatencySummary:
-    """Return the percentiles of a run's elections."""
+def latency_summary(
+    latency: ElectionLatency, rounds: Integers, waiting: PlantWaiting
+) -> LatencySummary:
+    """Return the percentiles of a run's elections, whose rounds to agreement are `rounds`."""
     columns = {
         "latency_ms": latency.agreement_ms,
         "decision_ms": latency.decision_ms,
@@ -72,6 +83,10 @@ def latency_summary(latency: ElectionLatency) -> LatencySummary:
             for key, values in columns.items()
         },
         elections_covered={key: int(np.isfinite(values).sum()) for key, values in columns.items()},
+        wall_latency_halted=waiting.agreements,
+        wall_decision_halted=waiting.decisions,
+        wall_paced=waiting.is_paced,
+        contested_latency_ms=_percentiles(latency.agreement_ms[rounds > 0]),
     )
 
 

@@ -7,8 +7,10 @@ import decmesh
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.measures.table import MEASURES
 from decmesh.metrics.measures.values import lower_bounds
-from decmesh.metrics.network.election_latency import election_latency
+from decmesh.metrics.network.election_columns import election_columns
+from decmesh.metrics.network.election_latency import election_latency, plant_waiting
 from decmesh.recording.epochs import epochs
+from decmesh.recording.export import tables
 from decmesh.recording.reading import read_recording
 from decmesh.recording.time_range import TimeRange
 from decmesh.recording.trajectory import simulated
@@ -158,3 +160,30 @@ def test_without_elections_no_latency_is_measured():
     names = names[names.index("leader_p50_ms") : names.index("failover_ms") + 1]
     assert {analysis.measure(name) for name in names} == {None}
     assert lower_bounds(analysis) is None
+
+
+def test_only_a_halt_within_its_interval_omits_a_wall_time():
+    """Elections begin every 100 ticks, agree after 2 and decide after 4."""
+    result = run_with_rounds(4)
+    opened_ns = 10**9 + 10**6 * np.arange(500)
+    timed = replace(
+        result._recording,
+        opened_ns=opened_ns,
+        answered_ns=opened_ns[:, None] + [1, 2, 3],
+        facts=result._recording.facts | {"halts": [0, 102, 203, 304, 405], "paced": True},
+    )
+    latency = election_latency(result.ticks, result.epochs, timed)
+    assert np.flatnonzero(np.isnan(latency.wall_agreement_ms)).tolist() == [1]
+    assert np.flatnonzero(np.isnan(latency.wall_decision_ms)).tolist() == [1, 2, 3]
+    assert np.isfinite(latency.agreement_ms).all()
+    assert plant_waiting(result.ticks, result.epochs, timed) == (1, 3, True)
+
+
+def test_exported_elections_end_with_their_measures():
+    result = run_with_rounds(4)
+    (table,) = tables(result._recording, measure_elections=election_columns)["epochs"]
+    assert list(table)[-9:-7] == ["hip_enabled", "latency_ms"]
+    assert table["latency_ms"].tolist() == [2.0] * 5
+    assert table["time_to_leader_ms"].tolist() == [4.0] * 5
+    assert table["wall_latency_ms"].tolist() == [None] * 5
+    assert table["bytes"].tolist() == result.latency.bytes.tolist()
