@@ -6,7 +6,9 @@ from pathlib import Path
 from typing import Any
 
 from decmesh.scenario.schema.params import checked_params
+from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.user_code import controllers
+from decmesh.scenario.user_code.class_folders import without_class_folders
 from decmesh.scenario.user_code.program_command import program_folder, program_source
 from module_agent.custom.program import COMMAND
 from module_agent.custom.sandbox import SandboxedRule
@@ -35,13 +37,18 @@ class RuleFactory:
 def rule_factory(
     name: str, params: Mapping[str, Any] | None = None, folders: Sequence[Path] = (Path(),)
 ) -> RuleFactory:
-    """Find and validate a built-in protocol or a `module:Class`. Raises `ScenarioError`."""
+    """Validate a built-in protocol or a `[FOLDER/]module:Class`. Raises `ScenarioError`."""
     try:
         params = checked_params(dict(params or {}))
     except ValueError as error:
         raise ScenarioError(f"{name}: {error}") from error
-    tree = {"election": {"protocol": name, "params": params}}
-    custom = controllers.find(tree, folders, lambda _source: True)
+    tree: dict[str, Any] = {"election": {"protocol": name, "params": params}}
+    try:
+        tree, modules = without_class_folders(tree, folders)
+    except ResolutionError as error:
+        raise ScenarioError(str(error).partition(": ")[2]) from error
+    name = tree["election"]["protocol"]
+    custom = controllers.find(tree, folders, lambda _source: True, modules)
     if custom.errors:
         raise ScenarioError("\n".join(line.partition(": ")[2] for line in custom.errors))
     source = custom.sources.get(name)
