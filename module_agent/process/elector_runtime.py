@@ -1,8 +1,7 @@
 """Zenoh runtime of an election-only board (`python -m module_agent.process.elector_runtime`).
 
 It waits until all its links are up, then ticks as fast as the neighbours' frames arrive. After each
-epoch it prints a line of JSON: the fields of `Ballot`, then the start of the epoch and the time at
-which the board received its best candidate, both on this machine's monotonic clock.
+epoch it prints a report (`elector_reports`).
 """
 
 import argparse
@@ -10,6 +9,7 @@ import hashlib
 import json
 import sys
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import asdict
 from queue import Empty, SimpleQueue
@@ -18,6 +18,14 @@ from typing import Any
 import zenoh
 
 from module_agent.firmware.election.elector import RIG, Elector, ElectorConfig, joint
+from module_agent.firmware.election.rule_elector import rule_elector
+from module_agent.process.elector_reports import (
+    BallotPrinter,
+    RuleOption,
+    VotePrinter,
+    reserve_output,
+    rule_option,
+)
 from module_agent.process.network import is_up, publisher
 from protocol.process.addresses import listen_problem
 from protocol.process.exit_codes import ExitCode
@@ -49,10 +57,11 @@ def main() -> int:
         if arguments.lifeline:
             stop_at_end_of_input()
         set_runtime_threads()
+        elector, report = _board(config, arguments.rule, _run_id(config, arguments.epochs))
         session = elector_session(rig, config.index, config.neighbours)
         with zenoh.open(zenoh.Config.from_json5(json.dumps(session))) as opened:
             try:
-                ElectorRuntime(opened, config, epochs=arguments.epochs).run()
+                ElectorRuntime(opened, elector, report, epochs=arguments.epochs).run()
             finally:
                 ignore_signals()
     except zenoh.ZError as error:
@@ -65,12 +74,31 @@ def main() -> int:
     return ExitCode.OK
 
 
+def _board(
+    config: ElectorConfig, option: RuleOption | None, run: int
+) -> tuple[Elector, Callable[[int], None]]:
+    """Return the board, and the function that gets the time at the end of each tick."""
+    if option is None:
+        elector = Elector(config, run_id=run)
+        return elector, BallotPrinter(elector)
+    stream = reserve_output()  # The constructor of a rule may print already.
+    elector, rule = rule_elector(config, option.build, option.voters, run_id=run)
+    return elector, VotePrinter(elector, rule, stream)
+
+
 class ElectorRuntime:
     """The loop of one elector process, from its open session to the end of the last epoch."""
 
-    def __init__(self, session: zenoh.Session, config: ElectorConfig, *, epochs: int) -> None:
-        self.config = config
-        self.elector = Elector(config, run_id=_run_id(config, epochs))
+    def __init__(
+        self,
+        session: zenoh.Session,
+        elector: Elector,
+        report: Callable[[int], None],
+        *,
+        epochs: int,
+    ) -> None:
+        config = elector.config
+        self.elector, self._report = elector, report
         self.ticks = epochs * config.period_ticks
         name, neighbours = joint(config.index), [joint(board) for board in config.neighbours]
         self.received: list[SimpleQueue[zenoh.Sample]] = [SimpleQueue() for _ in neighbours]
@@ -95,7 +123,6 @@ class ElectorRuntime:
             ),
         ]
         self._frames: tuple[bytes, ...] = ()
-        self._begun_ns = self._learned_ns = 0
 
     def run(self) -> None:
         """Run all epochs."""
@@ -130,17 +157,9 @@ class ElectorRuntime:
                 return
 
     def _tick(self) -> None:
-        elector = self.elector
-        self._frames = elector.tick()
+        self._frames = self.elector.tick()
         self._send()
-        now_ns = time.monotonic_ns()
-        if elector.round == 0:
-            self._begun_ns = now_ns
-        if elector.round == elector.learned_round:
-            self._learned_ns = now_ns
-        ballot = elector.ballot()
-        if ballot is not None:
-            print(json.dumps((*ballot, self._begun_ns, self._learned_ns)), flush=True)
+        self._report(time.monotonic_ns())
 
     def _send(self) -> None:
         for link, payload in zip(self._links, self._frames, strict=False):
@@ -203,6 +222,9 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument(
         "--schedule-rounds", type=int, default=1, help="period of the link schedule, in rounds"
     )
+    parser.add_argument(
+        "--rule", type=rule_option, metavar="JSON", help="a protocol in place of max-consensus"
+    )
     parser.add_argument("--epochs", type=int, default=1000)
     parser.add_argument(
         "--seed", type=int, default=1, help="random seed for urgencies and frame loss"
@@ -223,6 +245,8 @@ def _arguments() -> argparse.Namespace:
         arguments.neighbours
     ):
         parser.error("--board and --neighbours must be distinct indices from 0 to --boards minus 1")
+    if arguments.rule is not None and arguments.watched_rounds > arguments.rounds:
+        parser.error("--rule cannot be observed beyond --rounds; omit --watched-rounds")
     return arguments
 
 

@@ -21,6 +21,7 @@ from decmesh.studies.consensus.processes import boards_max, run_processes
 from decmesh.studies.consensus.run import grid
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
+from tests.decmesh.studies.consensus.test_request import PROGRAM
 from tests.system.rig import TIMEOUT_S, alive, children_of, command_line, eventually
 
 EPOCHS = 60
@@ -57,6 +58,67 @@ def test_processes_count_the_same_rounds_as_the_twin(
     times_ms = [epoch.wall_ms for epoch in measured]
     assert times_ms[0] is None, "boards were still arriving"
     assert all(time_ms is not None and time_ms >= 0.0 for time_ms in times_ms[1:])
+
+
+PRINTED = "[not a report]\n"
+OBSERVER = """
+from decmesh import Candidate, Vote
+
+class Observer:
+    'Its votes depend on everything that a rule is given.'
+
+    def __init__(self, config, weights, fails=False):
+        print("[not a report]")
+        self.board, self.fails = config.index, fails
+        self.x = hash((config.neighbours, config.seed, config.election.rounds, weights)) % 97
+
+    def vote(self, now):
+        if self.fails and now.epoch == 2 and now.number >= 3 - self.board:
+            raise RuntimeError(f"board {self.board} gives up")
+        seen = tuple((m.sender, m.best, m.payload) for m in now.messages)
+        self.x = hash((self.x, now.tick, now.urgency, now.complete, now.enabled, seen)) % 97
+        payload, best = (self.x / 7,) * (self.x % 5), Candidate(now.urgency, self.board)
+        return Vote(best, self.x < 40, self.x % 4 > 0, payload, estimate=self.x, tolerance=60)
+"""
+
+
+def measured_both_ways(protocols: str, folder: Path) -> list[subprocess.CompletedProcess[str]]:
+    (folder / "mine.py").write_text(OBSERVER, encoding="utf-8")
+    (folder / "rule.sh").write_text(PROGRAM, encoding="utf-8")
+    (folder / "graph").write_text("a b\nb c 1,3\nc a\nc b 2\n", encoding="utf-8")
+    options = "--graph", "graph", "--loss", "0.2", "--rounds", "6", "--epochs", "20", "--json"
+    return [
+        decmesh("measure", "consensus", *options, "--protocol", protocols, "--out", out, way)
+        for out, way in (("simulated", "--workers=1"), ("processes", "--processes"))
+    ]
+
+
+def test_every_kind_of_rule_has_the_same_simulated_figures_in_processes(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    rules = "mine:Observer/weights=[1,2.5],program:Program/command=sh rule.sh"
+    results = measured_both_ways(f"max-consensus,quorum,{rules}", tmp_path)
+    assert [result.returncode for result in results] == [ExitCode.OK] * 2
+    assert results[1].stderr.count(PRINTED) == 3
+    simulated, timed = (json.loads(each.stdout.replace(PRINTED, ""))["cases"] for each in results)
+    assert len(timed) == 4
+    for expected, found in zip(simulated, timed, strict=True):
+        differing = {key for key in expected if expected[key] != found[key]}
+        assert {key for key in differing if "wall_ms" not in key} == {"timed_epochs"}
+        assert found["agreed_epochs"] - found["timed_epochs"] in (0, 1)
+        assert found["wall_ms"]["p50"] >= 0.0
+
+
+def test_a_rule_that_raises_in_a_process_fails_as_it_does_in_process(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    results = measured_both_ways("mine:Observer/weights=1/fails=true", tmp_path)
+    assert [result.returncode for result in results] == [ExitCode.FAULTED] * 2
+    expected, found = (result.stderr.splitlines()[-1] for result in results)
+    assert found == expected
+    assert "epoch 2, round 1: RuntimeError: board 2 gives up; mine.py:14" in found
 
 
 def test_dead_board_is_named_and_ends_the_measurement_and_all_processes() -> None:

@@ -56,6 +56,12 @@ class ElectorConfig:
         """Length of an epoch in ticks."""
         return self.watched_rounds + 1
 
+    @property
+    def senders(self) -> tuple[int, ...]:
+        """The neighbours whose link to this board exists in at least one round."""
+        cuts = zip(self.neighbours, self.deaf_rounds or [()] * len(self.neighbours), strict=True)
+        return tuple(board for board, rounds in cuts if len(rounds) < self.schedule_rounds)
+
 
 class Ballot(NamedTuple):
     """One board's result of one epoch, after the last watched round."""
@@ -86,9 +92,11 @@ def urgency(seed: int, board: int, epoch: int) -> float:
 
 
 class Elector:
-    """The election of one board, stepped from tick 0."""
+    """The election of one board, stepped from tick 0. By default it is max-consensus."""
 
-    def __init__(self, config: ElectorConfig, *, run_id: int) -> None:
+    def __init__(
+        self, config: ElectorConfig, *, run_id: int, election: Election | None = None
+    ) -> None:
         self.config = config
         self.run_id = run_id
         self.next_tick = 0
@@ -107,12 +115,11 @@ class Elector:
             )
             for sender in config.neighbours
         ]
-        self.election = Election(
+        self.election = election or Election(
             ElectionConfig(config.period_ticks, config.watched_rounds, keeps_last=False),
             MaxConsensus(config),
             board=config.index,
         )
-        self._links = range(len(config.neighbours))
         self._elected = False
 
     @property
@@ -143,13 +150,13 @@ class Elector:
         if round_ == 0:
             self.urgency = urgency(config.seed, config.index, epoch)
         previous_best = self.election.gossip.best
-        self.election.tick(tick, self.urgency, self._consume_frames(tick), self._links)
+        self.election.tick(tick, self.urgency, self._consume_frames(tick), self._present_links())
         gossip = self.election.gossip
         if round_ == 0 or gossip.best != previous_best:
             self.learned_round = round_
         if round_ == config.rounds:
             self._elected = gossip.best == Candidate(self.urgency, config.index)
-        return self._encode_frames(tick, gossip)
+        return self._encode_frames(tick, self.election.sent)
 
     def ballot(self) -> Ballot | None:
         """Return the epoch's result after its last watched round, and None in other ticks."""
@@ -175,6 +182,10 @@ class Elector:
             for frame in receiver.take(tick, neighbour)
         ]
 
+    def _present_links(self) -> list[int]:
+        """Return the links that exist in the round whose frames were consumed last."""
+        return [link for link, end in enumerate(self.receivers) if not end.link.parameters.cut]
+
     def _apply_schedule(self) -> None:
         """Cut the links that are absent from the graph in the next round."""
         config = self.config
@@ -193,6 +204,8 @@ class Elector:
             round=gossip.round,
             urgency=gossip.best.urgency,
             candidate=gossip.best.board,
+            payload=gossip.payload,
+            silent=int(gossip.silent),
         )
         return tuple(
             encode(frame._replace(heard_tick=receiver.newest_tick)) for receiver in self.receivers

@@ -1,16 +1,14 @@
 """Run a consensus network as real processes: one per board, over Zenoh, without a plant.
 
-Each board waits only for the frames of its neighbours, and prints one line per epoch. When all
-boards have reported an epoch, their reports are combined here.
+Each board waits only for the frames of its neighbours, and prints a report after each epoch.
 """
 
 import json
 import sys
 from collections import deque
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Generator, Iterator
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
 
 from decmesh.children import PIPES, Children
 from decmesh.launch import machine
@@ -18,8 +16,10 @@ from decmesh.launch.processes import RunFailedError
 from decmesh.launch.rigs import NoPortsError, claim_ports
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.network import elector_configs
-from module_agent.firmware.controller import Candidate
+from decmesh.studies.consensus.process_reports import Ballots, Votes
+from module_agent.firmware.config import ProgramSource
 from module_agent.firmware.election.elector import RIG, ElectorConfig, joint
+from module_agent.process.elector_reports import RuleOption
 from protocol.process.exit_codes import ExitCode
 from protocol.process.interpreter import module_command
 from protocol.process.os_errors import DESCRIPTORS_MIN, allow_descriptors
@@ -35,17 +35,6 @@ HOST = "127.0.0.1"
 BASE_PORT = 17_700
 
 
-class BoardReport(NamedTuple):
-    """One board's report of one epoch."""
-
-    candidate: Candidate
-    best: Candidate
-    learned_round: int
-    elected: bool
-    begun_ns: int
-    learned_ns: int
-
-
 def boards_max() -> int:
     """Return the largest number of board processes that this machine can run."""
     by_cores, free_mb = BOARDS_PER_CORE * machine.cores(), machine.free_memory_mb()
@@ -53,7 +42,7 @@ def boards_max() -> int:
 
 
 def run_processes(case: ConsensusCase) -> Generator[Epoch, None, None]:
-    """Run a case and yield its epochs. Raises `RunFailedError`."""
+    """Run a case and yield its epochs. Raises `RunFailedError` or `ProtocolFailedError`."""
     try:
         with (
             claim_ports(Rig(RIG, HOST, BASE_PORT, case.boards), Path(), name=NAME) as base_port,
@@ -62,6 +51,13 @@ def run_processes(case: ConsensusCase) -> Generator[Epoch, None, None]:
             yield from Electors(case, base_port, children).epochs()
     except NoPortsError as error:
         raise RunFailedError(ExitCode.NO_NETWORK, str(error)) from error
+
+
+def _rule_option(case: ConsensusCase) -> RuleOption:
+    protocol = case.variant.protocol
+    is_program = isinstance(protocol.source, ProgramSource)
+    voters = protocol.properties.voters(case.boards)
+    return RuleOption(protocol.name, dict(protocol.params), protocol.source, is_program, voters)
 
 
 class Electors:
@@ -80,16 +76,12 @@ class Electors:
         allow_descriptors(DESCRIPTORS_MIN + PIPES * self.case.boards)
         for config in elector_configs(self.case):
             self._start(config)
-        reports: dict[int, list[BoardReport]] = {}
+        reports = Ballots(self.case) if self.case.vectorised else Votes(self.case)
         completed = 0
         while completed < self.case.epochs:
-            board, line = self._next_report()
-            number, urgency, best, *rest = json.loads(line)
-            epoch_reports = reports.setdefault(number, [])
-            epoch_reports.append(BoardReport(Candidate(urgency, board), Candidate(*best), *rest))
-            if len(epoch_reports) == self.case.boards:
+            if (epoch := reports.add(*self._next_report())) is not None:
                 completed += 1
-                yield _combine_reports(number, reports.pop(number))
+                yield epoch
 
     def _start(self, config: ElectorConfig) -> None:
         absent_rounds = zip(config.neighbours, config.deaf_rounds, strict=True)
@@ -109,23 +101,24 @@ class Electors:
             "host": HOST,
             "base-port": self.base_port,
         }
+        if not self.case.vectorised:
+            options["rule"] = json.dumps(_rule_option(self.case))
         argv = [
             argument for name, value in options.items() for argument in (f"--{name}", str(value))
         ]
-        receive = partial(self._receive, config.index)
         self._children.start(
             joint(config.index),
             module_command("module_agent.process.elector_runtime", *argv, "--lifeline"),
             child_environment(ZENOH_RUNTIME=RUNTIME_THREADS),
-            on_line=receive,
-            on_error=receive,
+            on_line=lambda line: self._reports.append((config.index, line)),
+            on_error=partial(self._receive_error, joint(config.index)),
         )
 
-    def _receive(self, board: int, line: str) -> None:
-        if line.startswith("["):
-            self._reports.append((board, line))
-        else:
-            self._last_errors[joint(board)] = line
+    def _receive_error(self, name: str, line: str) -> None:
+        """Keep a board's last line for its exit, and pass on what custom code prints."""
+        self._last_errors[name] = line
+        if self.case.variant.protocol.source is not None and not line.startswith(f"{name}: "):
+            print(line, file=sys.stderr)
 
     def _next_report(self) -> tuple[int, str]:
         """Wait for a report. Raises `RunFailedError` if a board has failed."""
@@ -146,18 +139,3 @@ class Electors:
             code, name = min(failed, key=lambda failure: failure[0] == ExitCode.PEER_LOST)
             line = self._last_errors.get(name, f"{name} exited with code {code}")
             raise RunFailedError(ExitCode.PEER_LOST if code < 0 else code, line)
-
-
-def _combine_reports(number: int, reports: Sequence[BoardReport]) -> Epoch:
-    """Combine the reports of all boards into the result of an epoch."""
-    largest = max(report.candidate for report in reports)
-    agreed = all(report.best == largest for report in reports)
-    learned_ns = max(report.learned_ns for report in reports)
-    begun_ns = min(report.begun_ns for report in reports)
-    return Epoch(
-        number,
-        max(report.learned_round for report in reports) if agreed else None,
-        sum(report.elected for report in reports),
-        # Boards are still starting during the first epoch.
-        (learned_ns - begun_ns) / 1e6 if agreed and number > 0 else None,
-    )
