@@ -1,0 +1,46 @@
+"""Captions that replace the rows of panels in which nothing changes."""
+
+from collections.abc import Callable, Sequence
+from math import isnan
+
+from decmesh.studies.consensus.quantity_figure import Quantity
+from decmesh.studies.consensus.run import ConsensusRow, Quantiles
+
+
+def flat_caption(
+    quantity: Quantity, rows: Sequence[ConsensusRow], line_of: Callable[[ConsensusRow], str]
+) -> str | None:
+    """Return the values of a quantity as a sentence, if each line has only one; otherwise None.
+
+    Lines of a single point are always flat, so their panel stays unless they also coincide.
+    """
+    by_line: dict[str, set[float | None]] = {}
+    for row in rows:
+        by_line.setdefault(line_of(row), set()).update(_drawn(quantity, row))
+    if any(len(values) > 1 for values in by_line.values()):
+        return None
+    lines_by_value: dict[float | None, list[str]] = {}
+    for line, (value,) in by_line.items():
+        lines_by_value.setdefault(value, []).append(line)
+    label = quantity.label.replace("\n", " ")
+    if len(lines_by_value) == 1:
+        return f"{label}: {_text(quantity, *lines_by_value)} at every point."
+    if len(by_line) == len(rows):
+        return None
+    parts = (
+        f"{_text(quantity, value)} for {' and '.join(lines)}"
+        for value, lines in lines_by_value.items()
+    )
+    return f"{label}: {'; '.join(parts)}."
+
+
+def _drawn(quantity: Quantity, row: ConsensusRow) -> list[float | None]:
+    value = quantity.value(row)
+    ends = (value.p50, value.p99) if isinstance(value, Quantiles) else (value,)
+    return [None if end is None or isnan(end) else end for end in ends]
+
+
+def _text(quantity: Quantity, value: float | None) -> str:
+    if value is None:
+        return "no value"
+    return f"{100.0 * value:g}%" if quantity.is_fraction else f"{value:,g}"
