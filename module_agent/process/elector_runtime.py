@@ -187,7 +187,7 @@ def _config(arguments: argparse.Namespace) -> ElectorConfig:
     )
 
 
-def _arguments() -> argparse.Namespace:
+def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="python -m module_agent.process.elector_runtime",
         description="Run one election-only board, without a body, to measure consensus.",
@@ -239,6 +239,11 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument(
         "--lifeline", action="store_true", help="exit when standard input is closed"
     )
+    return parser
+
+
+def _arguments() -> argparse.Namespace:
+    parser = _parser()
     arguments = parser.parse_args()
     others = set(range(arguments.boards)) - {arguments.board}
     if arguments.board not in range(arguments.boards) or not others.issuperset(
