@@ -63,6 +63,21 @@ def test_protocol_comparison_gives_the_documented_table(tmp_path: Path) -> None:
     assert measured == documented_rows(title)
 
 
+@pytest.mark.processes
+def test_own_protocol_gets_its_wall_clock_latency_and_failover(tmp_path: Path) -> None:
+    printed = output_of(command_of("Compare your protocol with max-consensus"), tmp_path)
+    assert "wall time" in printed
+    raft_ms, built_in_ms = map(int, re.findall(r"(\d+) +1/1", printed))
+    assert raft_ms > built_in_ms > 0
+
+
+@pytest.mark.processes
+def test_runs_of_seven_boards_are_compared_by_wall_clock_latency(tmp_path: Path) -> None:
+    output_of(command_of("Plot the wall-clock latency"), tmp_path)
+    (page,) = tmp_path.rglob("*.html")
+    assert "wall-clock" in page.read_text().lower()
+
+
 def test_settings_for_classical_can_are_valid(tmp_path: Path) -> None:
     command = command_of("Put the robot on a bus").replace("decmesh run", "decmesh check")
     assert output_of(command, tmp_path).startswith("paper: valid;")
