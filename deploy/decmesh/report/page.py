@@ -21,6 +21,8 @@ NARROW_MAX = 3
 """A table with more columns does not fit on a phone."""
 SHORT_MAX = 24
 """Cell texts of up to this many characters are not wrapped."""
+OPEN_RUNS_MAX = 2
+"""A comparison folds its sections, except the first if it has no more runs than this."""
 
 
 @dataclass(slots=True)
@@ -194,6 +196,12 @@ class Page:
     footer: str = ""
     openings: Sequence[Opening] = ()
     comparison: Comparison | None = None
+    distributions: Figure | Remark | None = None
+    """The rounds and latency of all runs of a comparison, or the reason for their absence."""
+
+    def is_open(self, section: Section) -> bool:
+        """Return whether a section of a comparison is unfolded at first."""
+        return section is self.sections[0] and len(self.openings) <= OPEN_RUNS_MAX
 
     def html(self) -> str:
         """Render the page as HTML."""

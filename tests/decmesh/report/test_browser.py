@@ -10,6 +10,7 @@ from decmesh.report.runs import analyse_recording
 from tests.decmesh.browser import PROGRAM, Browser
 from tests.decmesh.recordings import long_names, recording, run, unfinished
 from tests.decmesh.report.pages import composed
+from tests.system.rig import eventually
 
 pytestmark = [
     pytest.mark.slow,
@@ -108,7 +109,7 @@ def test_every_contents_link_has_a_target(browser: Browser) -> None:
 
 def test_markup_in_names_is_escaped(browser: Browser) -> None:
     assert "<img src=x> & co" in browser.evaluate("document.querySelector('.label').textContent")
-    assert browser.evaluate("document.querySelectorAll('header img').length") == 0
+    assert browser.evaluate("document.querySelectorAll('img[src=x]').length") == 0
 
 
 def test_a_comparison_opens_with_settings_and_measures(browser: Browser) -> None:
@@ -117,6 +118,33 @@ def test_a_comparison_opens_with_settings_and_measures(browser: Browser) -> None
     assert browser.evaluate(measures) < browser.evaluate(TOP % ".openings")
     if browser.width == DESKTOP:
         assert browser.evaluate(measures) < 800
+
+
+def test_the_distributions_precede_the_verdicts(browser: Browser) -> None:
+    assert browser.evaluate(TOP % "#distributions img") < browser.evaluate(TOP % ".openings")
+
+
+def test_four_runs_are_folded_and_their_column_heads_are_whole(tmp_path: Path) -> None:
+    runs = [
+        analyse_recording(
+            recording(run("paper", "run.duration_s=0.1", f"link.loss=0.{number}")),
+            f"{number}0loss",
+            number,
+        )
+        for number in range(1, 5)
+    ]
+    report = tmp_path / "report.html"
+    report.write_text(compose(runs)[0].html(), encoding="utf-8")
+    lines = "{ const r = new Range(); r.selectNodeContents(e); return r.getClientRects().length }"
+    heads = f"[...document.querySelectorAll('#differences th')].map(e => {lines})"
+    is_shown = "document.querySelector('#glance table').checkVisibility()"
+    with Browser(tmp_path / "profile") as laptop:
+        laptop.open(report, 1366, 768)
+        assert set(laptop.evaluate(heads)) == {1}
+        assert laptop.evaluate("document.body.scrollHeight") < 4000
+        assert not laptop.evaluate(is_shown)
+        laptop.click("nav a[href='#glance']")
+        eventually(lambda: laptop.evaluate(is_shown))
 
 
 def test_settings_fit_a_laptop_with_default_folder_names(tmp_path: Path) -> None:

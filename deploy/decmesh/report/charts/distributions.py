@@ -56,7 +56,7 @@ An axis has room for two to eight ticks.
 SHARE_GAMMA = 0.4
 """The exponent of the colour scale in `over_time`, which makes small shares visible."""
 DARK_SHARE = 0.5
-"""Cell labels are white above this fraction of the largest share."""
+"""Cell labels are white above this share."""
 SHARES = LinearSegmentedColormap.from_list("shares", ["#ffffff", "#dbe3e8", "#7f97a6", "#2b4352"])
 DELIVERY_STYLES: dict[DeliveryStatus, dict[str, Any]] = {
     DeliveryStatus.HEARD: {"color": "#d9dfe3"},
@@ -174,7 +174,7 @@ def _format_time_axis(
     distribution = spread(*(group.values_ms for group in groups))
     assert distribution is not None, "limits come from values, so there are some"
     _mark_percentiles(axes, distribution)
-    _log_ms(axes, limits_ms)
+    log_ms_axis(axes, limits_ms)
     axes.set(xlabel=label, ylabel="Count")
 
 
@@ -199,21 +199,21 @@ def over_time(
     )
     axes.set_xlim(limits_s)
     axes.set_xlabel("Time (s)")
-    _draw_colour_bar(figure, image)
+    _draw_colour_bar(figure, image, "missed", COLOUR_BAR_TICKS)
     return figure
 
 
-def _draw_colour_bar(figure: Figure, image: AxesImage) -> None:
-    """Draw the colour bar above the rows."""
+def _draw_colour_bar(figure: Figure, image: AxesImage, label: str, ticks: Sequence[float]) -> None:
+    """Draw a colour bar of shares above the rows."""
     height_in = figure.get_size_inches()[1]
     left, bottom = 1.0 - (RIGHT_IN + COLOUR_BAR_IN) / WIDTH_IN, 1.0 - 0.14 / height_in
     bar_axes = figure.add_axes((left, bottom, COLOUR_BAR_IN / WIDTH_IN, 0.08 / height_in))
     bar = figure.colorbar(image, cax=bar_axes, orientation="horizontal")
-    bar.set_ticks(COLOUR_BAR_TICKS, labels=[f"{100.0 * share:g} %" for share in COLOUR_BAR_TICKS])
+    bar.set_ticks(ticks, labels=[f"{100.0 * share:g} %" for share in ticks])
     bar.minorticks_off()
     bar.outline.set_linewidth(0.4)
     bar_axes.tick_params(length=1.5, pad=1.0, labelsize=5.0)
-    figure.text(left - 0.02, bottom, "missed", size=ROW_SIZE, ha="right", va="bottom")
+    figure.text(left - 0.02, bottom, label, size=ROW_SIZE, ha="right", va="bottom")
 
 
 def _mark_percentiles(axes: Axes, distribution: Distribution) -> None:
@@ -247,11 +247,12 @@ def rounds_matrix(epochs: Epochs, joints: Sequence[str], rounds: int) -> Figure:
         ]
     )
     share = counts / np.maximum(counts.sum(axis=1, keepdims=True), 1)
-    figure, axes = _rows_figure(joints, 0.62, min_left_in=0.62, top_in=0.08)
-    axes.imshow(share, aspect="auto", origin="lower", cmap=SHARES, vmin=0.0)
+    figure, axes = _rows_figure(joints, 0.9, min_left_in=0.62, top_in=0.36)
+    image = axes.imshow(share, aspect="auto", origin="lower", cmap=SHARES, vmin=0.0, vmax=1.0)
+    _draw_colour_bar(figure, image, "share of the board's elections", (0.0, 0.5, 1.0))
     size = 6.0 if len(columns) <= ROUNDS_LARGE_MAX else 4.8
     for row, column in np.argwhere(counts > 0) if len(columns) <= ROUNDS_SHOWN_MAX else ():
-        colour = "white" if share[row, column] > DARK_SHARE * share.max() else INK
+        colour = "white" if share[row, column] > DARK_SHARE else INK
         number = f"{counts[row, column]}"
         axes.text(column, row, number, size=size, ha="center", va="center", color=colour)
     step = 1 + rounds // ROUNDS_LARGE_MAX
@@ -289,7 +290,7 @@ def ranges(
         loc="lower right", bbox_to_anchor=(1.0, 1.0), ncols=4, borderaxespad=0.0,
         handletextpad=0.2, columnspacing=1.0, handlelength=1.0,
     )  # fmt: skip
-    _log_ms(axes, limits_ms)
+    log_ms_axis(axes, limits_ms)
     axes.set_ylim(-0.6, len(rows) - 0.4)
     axes.grid(visible=True, axis="x", color=PALE, linewidth=0.4)
     axes.set_axisbelow(True)
@@ -365,7 +366,7 @@ def _split_name(name: str) -> str:
     return name.replace(" → ", " →\n").replace(": ", ":\n")
 
 
-def _log_ms(axes: Axes, limits_ms: tuple[float, float]) -> None:
+def log_ms_axis(axes: Axes, limits_ms: tuple[float, float]) -> None:
     """Set a logarithmic x axis with as many round tick values as fit."""
     axes.set_xscale("log")
     axes.set_xlim(limits_ms)
