@@ -30,7 +30,6 @@ from decmesh.plots.decimation import (
 )
 from decmesh.plots.drawing import (
     INK,
-    LABELS_MAX,
     PALE,
     board_colour,
     fixed_sole_m,
@@ -46,6 +45,8 @@ from decmesh.recording.trajectory import Trajectory
 from protocol.robot.biped import CHAIN_JOINTS, LEGS
 from protocol.robot.states import State
 
+LABELS_MAX = 6
+"""The legend of a frame has room for this many segments."""
 FRAMES_PER_S = 20
 SIZE_IN, DOTS_PER_INCH = (9.6, 5.4), 100
 """960 by 540 pixels, for slides. ffmpeg requires even dimensions."""

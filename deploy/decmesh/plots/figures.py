@@ -50,7 +50,9 @@ LABEL_IN, TICKS_IN = 0.2, 0.3
 """The widths of a y-axis label and of its tick labels."""
 TITLE_IN = 1.0
 """The width of the title of panel A, including its letter."""
-LEGEND_ROW_IN = 0.13
+LEGEND_ROW_IN, STRIP_ROW_IN = 0.13, 0.105
+LEGEND_IN_MAX = 2 * LEGEND_ROW_IN
+"""The most height that the legend takes from panel A."""
 HEADING_SIZE = 8.5
 DOTS_PER_INCH = 300
 FORMATS = {"svg": {"Date": None}, "png": {}, "pdf": {"CreationDate": None}}
@@ -114,11 +116,12 @@ def stacked_figure(runs: Sequence[tuple[str, Trajectory]], *, strip: bool) -> Fi
     assert not any(run.scenario.body for _title, run in runs), "two legs are in `plots.biped`"
     motions = [_motion(trajectory) for _title, trajectory in runs]
     heading_in = HEADING_IN if any(title for title, _trajectory in runs) else 0.0
-    frame, height_in = _frame(motions), ROW_IN + heading_in
     left_in = _left_in(motions) if strip else BOXES.orientations[0]
+    extra_in = max(_extra_in(motion.trajectory, left_in, strip=strip) for motion in motions)
+    frame, height_in = _frame(motions), extra_in + ROW_IN + heading_in
     figure = Figure(figsize=(WIDTH_IN, len(runs) * height_in), dpi=DOTS_PER_INCH)
     for row, (title, _trajectory) in enumerate(runs):
-        bottom_in = (len(runs) - 1 - row) * height_in
+        bottom_in = (len(runs) - 1 - row) * height_in + extra_in
         _row(figure, bottom_in, motions[row], frame, left_in=left_in, strip=strip)
         if title:
             top = (bottom_in + ROW_IN + 0.02) / (len(runs) * height_in)
@@ -245,12 +248,25 @@ def _legend(trajectory: Trajectory, left_in: float, width_in: float) -> LegendPl
     return LegendPlacement(columns, height_in, (edge_in - left_in) / width_in)
 
 
+def _strip_in(trajectory: Trajectory) -> float:
+    """Return the height of the strip, which has room for each board's label."""
+    return max(STRIP_IN, STRIP_ROW_IN * min(len(trajectory.joints), drawing.LABELS_MAX))
+
+
+def _extra_in(trajectory: Trajectory, left_in: float, *, strip: bool) -> float:
+    """Return how far panel A and its strip extend below B and C, to fit all labels."""
+    legend = _legend(trajectory, left_in, sum(BOXES.orientations) - left_in)
+    return max(legend.height_in - LEGEND_IN_MAX, 0.0) + strip * (_strip_in(trajectory) - STRIP_IN)
+
+
 def _row(
     figure: Figure, bottom_in: float, motion: Motion, frame: Frame, *, left_in: float, strip: bool
 ) -> None:
     """Draw the panels A, B and C of one motion side by side."""
     base_in = bottom_in + BOTTOM_IN
-    raised_in = STRIP_IN + STRIP_GAP_IN if strip else 0.0
+    extra_in = _extra_in(motion.trajectory, left_in, strip=strip)
+    strip_in = _strip_in(motion.trajectory)
+    raised_in = (strip_in + STRIP_GAP_IN if strip else 0.0) - extra_in
     box = left_in, sum(BOXES.orientations) - left_in
     legend = _legend(motion.trajectory, *box)
     panel_a = axes_at(figure, box, base_in + raised_in, PANEL_IN - raised_in - legend.height_in)
@@ -258,7 +274,7 @@ def _row(
     mark_faults(panel_a, motion.trajectory, motion.faults, frame.fault_rows)
     lowest = panel_a
     if strip:
-        lowest = axes_at(figure, box, base_in, STRIP_IN)
+        lowest = axes_at(figure, box, base_in - extra_in, strip_in)
         drawing.draw_enabled(lowest, motion, frame)
         panel_a.tick_params(labelbottom=False)
         figure.align_ylabels([panel_a, lowest])

@@ -160,3 +160,14 @@ def test_a_fixed_foot_has_the_length_of_its_sole(browser, recorded):
         assert [(heel - ankle) * metres, (toes - ankle) * metres] == pytest.approx(
             [-0.3, 0.1], 1e-3
         )
+
+
+@pytest.mark.parametrize("name", ["arms", "chain"])
+def test_the_epoch_strip_names_every_board_in_full(browser, recorded, name):
+    with served_page(browser, recorded_source([recorded(name)])) as page:
+        page.wait_for(".tl-strip .tl-readout", "enabled")
+        pen = "document.querySelector('.tl-strip canvas').getContext('2d')"
+        browser.evaluate(f"window.drawn = []; {pen}.fillText = (text) => drawn.push(text); 1")
+        page.click("[title='Zoom in']")
+        page.wait("drawn.length")
+        assert set(page.each("[data-board]", "e.dataset.board")) <= set(browser.evaluate("drawn"))

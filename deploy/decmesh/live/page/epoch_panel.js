@@ -1,7 +1,7 @@
 // One election: boards as lines, rounds from left to right, messages as arrows, and the same as text.
 
 import { element, number } from "./chart.js";
-import { boardColour, plural } from "./strip.js";
+import { boardColour, elided, plural } from "./strip.js";
 
 const [NAMES, RESULTS, PAD, TOP, ROW, COLUMN_MIN] = [100, 54, 12, 26, 38, 22];
 const NAME_LETTERS_MAX = 8;
@@ -66,7 +66,7 @@ class Diagram {
     const [y, joint, own] = [this.y(board), this.joints[board], this.votes.get(`0 ${board}`)];
     shape(svg, "line", { x1: PAD, x2: this.x(epoch.rounds), y1: y, y2: y, class: epoch.absent[board] ? "tl-lane tl-absent" : "tl-lane" });
     shape(this.names, "rect", { x: 0, y: y - 4, width: 8, height: 8, fill: boardColour(board, this.side) });
-    const name = shape(this.names, "text", { x: 12, y: y + 4 }, `${joint.length > NAME_LETTERS_MAX ? `${joint.slice(0, NAME_LETTERS_MAX - 1)}…` : joint}${own ? ` ${number(+own.error_deg?.toFixed(2))}°` : ""}`);
+    const name = shape(this.names, "text", { x: 12, y: y + 4 }, `${elided(joint, NAME_LETTERS_MAX)}${own ? ` ${number(+own.error_deg?.toFixed(2))}°` : ""}`);
     shape(name, "title", {}, joint);
     const missing = epoch.absent[board] ? "no board" : "no vote";
     const result = epoch.enabled[board] ? "enabled" : "disabled";

@@ -1,8 +1,14 @@
 // The time range and the cursor that all charts on the page share, and the gestures that set them.
 
 export const MARGIN = { left: 52, right: 8 };
+const LEFT_MARGIN_MAX = 100;
 const DRAG_PX = 4;
 const ZOOM_STEP = 2;
+
+/** Make room for a label. All plots of the page share the margin, so that their times line up. */
+export function widenMargin(pixels) {
+  MARGIN.left = Math.min(Math.max(MARGIN.left, Math.ceil(pixels)), LEFT_MARGIN_MAX);
+}
 
 export class TimeAxis {
   constructor(spanMin) {

@@ -166,3 +166,13 @@ def test_left_margin_grows_only_for_long_names(letters: int, tmp_path: Path) -> 
     position = first.get_position()
     assert (position.x0 * 7.16 == pytest.approx(0.62)) == (letters == 1)
     assert position.x1 * 7.16 == pytest.approx(0.62 + 2.86)
+
+
+@pytest.mark.parametrize("boards", [7, 11])
+def test_the_motion_figure_labels_every_segment_and_board(boards: int, tmp_path: Path) -> None:
+    trajectory = chain(tmp_path, boards, 0.2)
+    with style.context(["default", STYLE]):
+        angles, strip = stacked_figure([("", trajectory)], strip=True).axes[:2]
+    segments = [text.get_text() for text in angles.get_legend().get_texts()]
+    assert segments == list(trajectory.scenario.link_names)
+    assert [text.get_text() for text in strip.get_yticklabels()] == list(trajectory.joints)
