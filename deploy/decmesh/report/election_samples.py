@@ -41,6 +41,8 @@ class ElectionSamples:
     latency_ms: Samples
     wall_latency_ms: Samples | None
     """None if the run has no wall-clock time to agreement."""
+    is_paced: bool
+    """Whether the wall-clock times include waiting for the run's pace."""
 
     @property
     def agreement_share(self) -> str:
@@ -73,4 +75,5 @@ def election_samples(run: RunMetrics) -> ElectionSamples | None:
         rounds=samples(rounds.astype(np.float64)),
         latency_ms=samples(latency.agreement_ms),
         wall_latency_ms=samples(latency.wall_agreement_ms) if is_timed else None,
+        is_paced=run.latency_summary is not None and run.latency_summary.wall_paced,
     )

@@ -89,6 +89,8 @@ def _counts(samples: ElectionSamples, *, has_wall: bool) -> str:
         parts.append("no wall-clock times")
     elif wall and wall.total < elections:
         parts.append(f"{elections - wall.total:,} without a wall-clock time")
+    if wall and samples.is_paced:
+        parts.append("the wall clock includes pacing")
     return "; ".join(parts)
 
 

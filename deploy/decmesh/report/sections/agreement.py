@@ -99,7 +99,8 @@ def _latency_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
             covered = f"{latency.elections_covered[key]:,} of {elections.epochs:,}"
             if values := latency.percentiles(key):
                 cells = [format(value, digits) for value in values.values()]
-                rows.append((run, [label, *cells, covered]))
+                pacing = ", with pacing" if latency.wall_paced and key.startswith("wall_") else ""
+                rows.append((run, [label + pacing, *cells, covered]))
             elif not key.startswith("wall_"):
                 rows.append((run, [label, NONE, NONE, NONE, covered]))
     if rows:
@@ -107,7 +108,8 @@ def _latency_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
             runs,
             "Latency and traffic per election",
             "Time from the start of an election until all boards agreed, and until the last had "
-            "decided. Elections without agreement have no time to agreement. Messages are link "
+            "decided. Elections without agreement have no time to agreement, and one in which the "
+            "plant paused or waited for a process has no wall-clock time. Messages are link "
             "frames that carried a vote, or wireless broadcasts.",
             ["quantity", "p50", "p99", "max", "elections"],
             rows,
