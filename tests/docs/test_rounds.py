@@ -74,8 +74,8 @@ def test_own_protocol_gets_its_wall_clock_latency_and_failover(tmp_path: Path) -
 @pytest.mark.processes
 def test_runs_of_seven_boards_are_compared_by_wall_clock_latency(tmp_path: Path) -> None:
     output_of(command_of("Plot the wall-clock latency"), tmp_path)
-    (page,) = tmp_path.rglob("*.html")
-    assert "wall-clock" in page.read_text().lower()
+    (page,) = tmp_path.glob("runs/*/report.html")
+    assert "wall_latency_p50_ms" in page.read_text()
 
 
 def test_settings_for_classical_can_are_valid(tmp_path: Path) -> None:
