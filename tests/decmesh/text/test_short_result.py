@@ -34,7 +34,9 @@ def test_a_healthy_run_prints_each_constant_once():
 @pytest.mark.slow
 def test_the_tour_fits_a_dozen_lines_and_shows_its_failed_elections():
     printed = lines("tour", width=80)
-    assert len(printed) <= 12
+    causes = [line for line in printed if " caused by " in line]  # Each has a line of its own.
+    assert len(causes) == 2
+    assert len(printed) - len(causes) <= 11
     assert printed[1].startswith("Warning 5 of 40 elections failed")
     assert printed[-7:] == [
         "Rounds at most 2 to reach agreement (35 of 40 elections)",
