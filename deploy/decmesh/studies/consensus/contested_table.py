@@ -22,6 +22,7 @@ CONTESTED_LEGEND = """\
 began agreed: epochs that needed no round, e.g. because a leader stayed in
 office. The tables above count them as elections of 0 rounds; this one does not.
 covers: contested elections that agreed, of all that did not begin in agreement.
+Wall times also omit the first epoch.
 """
 
 
