@@ -13,11 +13,8 @@ ROBOT = {
     "election.rounds": ROUNDS,
     "unattended.how": "braked",
     "board.*.initial_deg": 0.5,
-    "allow": ["sole-exceeded"],
 }
 """A ring that leans so little that no election matters to the body, with a long tick for speed.
-
-A long cut can tip its foot under any protocol, so that warning is allowed.
 
 It is not fail-operational, because that mode disables an isolated board and so hides split brains.
 """

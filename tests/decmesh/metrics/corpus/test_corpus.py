@@ -76,6 +76,7 @@ def name(case: Sound | Broken) -> str:
 @pytest.mark.parametrize("case", SOUND, ids=name)
 def test_a_sound_protocol_passes_random_faults(case: Sound, seed: int) -> None:
     settings = random_faults(case.tolerates, seed) | (EXCLUSIVE if case.is_exclusive else {})
+    settings["allow"] = ["sole-exceeded"]  # A long cut can tip the foot under any protocol.
     outcome = decmesh.test(robot(case.protocol, settings), workers=1)
     assert outcome.status == "pass", outcome
 
