@@ -72,6 +72,18 @@ class LateReaction(Plain):
         return has_won and self.missed_epoch != now.epoch - self.epochs
 
 
+class LateUsurper(Plain):
+    """It moves regardless in one election, `epochs` after a missing vote."""
+
+    def is_enabled(self, now, has_won):
+        return has_won or self.missed_epoch == now.epoch - self.epochs
+
+
+class SometimesAllMove(Plain):
+    def is_enabled(self, now, has_won):
+        return has_won or now.epoch % 8 == 7
+
+
 class TwoLeadersOnce(Plain):
     def is_enabled(self, now, has_won):
         return has_won or now.epoch == self.epochs

@@ -85,9 +85,8 @@ def _table(result: ExactResult) -> Table:
             table.add_row("  with others", str(len(found.sampled.lost)), "", "-", "-", "-")
         if series := result.series(outcome):
             lost = sum(len(each.lost) for each in series.elections)
-            table.add_row(
-                "  in a series", str(lost) if series.only_loses_frames else "-", "", "-", "-", "-"
-            )
+            cell = str(lost) if series.only_loses_frames else "see below"
+            table.add_row("  in a series", cell, "", "-", "-", "-")
     if PlainConsole(width=2 * COLUMNS).measure(table).maximum > COLUMNS:
         table.columns[-1].width, table.columns[-1].no_wrap = len("≥ 1.0e100"), False
     return table
@@ -173,7 +172,7 @@ def _later_elections(scope: Scope) -> Iterator[str]:
     if scope.drifts:
         yield (
             "The rule keeps state or reads the time, so later elections can have other winners."
-            " Omit --exact to sample them."
+            " Omit --exact to measure how often those fail."
         )
 
 
