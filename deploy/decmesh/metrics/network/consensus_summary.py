@@ -43,6 +43,8 @@ class LatencySummary(NamedTuple):
     """Whether the wall-clock times of a lockstep run include waiting for its pace."""
     contested_latency_ms: Percentiles | None
     """`latency_ms` without the epochs that began in agreement, which take 0 rounds."""
+    contested_wall_latency_ms: Percentiles | None
+    """`wall_latency_ms` without those epochs."""
 
     def percentiles(self, key: str) -> Percentiles | None:
         """Return the percentiles of a key of `elections_covered`."""
@@ -87,6 +89,7 @@ def latency_summary(
         wall_decision_halted=waiting.decisions,
         wall_paced=waiting.is_paced,
         contested_latency_ms=_percentiles(latency.agreement_ms[rounds > 0]),
+        contested_wall_latency_ms=_percentiles(latency.wall_agreement_ms[rounds > 0]),
     )
 
 
