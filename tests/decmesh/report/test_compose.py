@@ -99,6 +99,7 @@ def test_report_has_all_sections(faulty_page: Page) -> None:
     ]  # fmt: skip
     assert len(titles(faulty_page)) == len(set(titles(faulty_page)))
     (warning,) = faulty_page.openings[0].warnings
+    assert sum(" caused by " in line for line in warning.splitlines()) > 1
     assert "elections failed" in warning
 
 
