@@ -7,6 +7,7 @@ columns, and each block repeats the leading columns that identify a row.
 from collections.abc import Sequence
 from copy import copy
 from dataclasses import replace
+from itertools import accumulate
 
 from rich.table import Column, Table
 
@@ -42,15 +43,25 @@ def fitted(table: Table, width: int) -> list[Table]:
 
 
 def _key_columns(table: Table, width: int) -> list[Column]:
-    """Return the fewest leading columns that distinguish the rows, up to half of the width."""
-    keys = table.columns[:1]
-    for column in table.columns[1:]:
-        rows = set(zip(*(map(str, key.cells) for key in keys), strict=True))
-        if len(rows) == table.row_count:
-            break
-        if natural_width(_block(table, [*keys, column], WIDTH_MAX)) > width // 2:
-            break
-        keys.append(column)
+    """Return the fewest leading columns that distinguish the rows.
+
+    If they leave no room for another column, return those that fit into half of the width.
+    """
+    columns = table.columns
+    # A blank cell repeats the one above it.
+    cells: list[list[str]] = [
+        list(accumulate(map(str, column.cells), lambda above, cell: cell or above))
+        for column in columns
+    ]
+    count = 1
+    while count < len(columns) and len(set(zip(*cells[:count], strict=True))) < table.row_count:
+        count += 1
+    keys, others = columns[:count], columns[count:]
+    widths = (natural_width(_block(table, [*keys, other], width)) for other in others)
+    if others and all(needed <= width for needed in widths):
+        return keys
+    while len(keys) > 1 and natural_width(_block(table, keys, WIDTH_MAX)) > width // 2:
+        keys.pop()
     return keys
 
 
