@@ -5,6 +5,7 @@ from io import StringIO
 import pytest
 from rich.table import Table
 
+from decmesh.cli.comparison_table import side_by_side
 from decmesh.cli.table_layout import fitted, natural_width
 from decmesh.progress import PlainConsole
 from decmesh.studies.tables import titled_table
@@ -62,3 +63,14 @@ def test_a_word_wider_than_the_terminal_is_not_cut() -> None:
     table.add_row("first", "0123456789" * 10)
     (block,) = fitted(table, 60)
     assert "0123456789" * 10 in rendered(block)[1]
+
+
+def test_four_runs_stand_side_by_side_in_80_columns() -> None:
+    rows = [
+        ["board.ankle.servo.load_stiffness_nm_rad", *["1.23456e-05"] * 4],
+        ["board", *["ankle, right_shoulder, right_elbow"] * 4],
+        ["event", *["{at_s = 0.202, duration_s = 0.2}"] * 4],
+    ]
+    (block,) = fitted(side_by_side(["", "calm", "plug", "st", "60loss"], rows, 80), 80)
+    assert natural_width(block) <= 80
+    assert rendered(block)[2].count("1.23456e-05") == 4
