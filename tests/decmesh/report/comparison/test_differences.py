@@ -271,7 +271,7 @@ def test_library_version_is_a_trait() -> None:
         ([Trait("run.seed", ("1", "2", "3"))], ["seed 1", "seed 2", "seed 3"]),
         (
             [Trait("scenario", ("paper", "paper", "lossy")), Trait("run.seed", ("1", "7", "1"))],
-            ["paper, seed 1", "paper, seed 7", "lossy, seed 1"],
+            ["a", "b", "c"],
         ),
         ([Trait("run.seed", ("1", "1", "2"))], ["seed 1 (a)", "seed 1 (b)", "seed 2"]),
         (
@@ -291,3 +291,7 @@ def test_library_version_is_a_trait() -> None:
 )
 def test_runs_are_labelled_by_their_differences(traits: list[Trait], names: list[str]) -> None:
     assert run_labels(traits, ["a", "b", "c"]) == names
+
+
+def test_runs_of_different_scenarios_are_named_as_in_the_tables():
+    assert run_labels([Trait("scenario", ["paper", "st"])], ["raftrun", "st"]) == ["raftrun", "st"]
