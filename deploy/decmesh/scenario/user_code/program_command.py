@@ -21,6 +21,7 @@ SCRIPT_SUFFIXES = frozenset({
     ".rb", ".sh", ".ts",
 })  # fmt: skip
 _QUOTED = re.compile(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*\"""", re.DOTALL)
+SET_COMMAND = 'set params.command, e.g. to "node agent.js"'
 _SHELL_OPERATOR = re.compile(r"[|&;<>`]+|\$\(")
 _BUILT_IN = Path(__file__).parents[2] / "scenarios"
 
@@ -56,7 +57,7 @@ def params_problem(params: Mapping[str, Any]) -> str | None:
     command, folder = params.get(COMMAND), params.get(FOLDER, "")
     if not isinstance(command, str) or not command.strip():
         got = f" (got {command!r:.40})" if COMMAND in params else ""
-        return f'needs a command as one string{got}; set params.command, e.g. to "node agent.js"'
+        return f"needs a command as one string{got}; {SET_COMMAND}"
     if not isinstance(folder, str) or "\0" in folder:
         return f"invalid folder {folder!r:.40}; expected a path"
     try:
