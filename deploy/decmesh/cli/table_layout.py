@@ -7,7 +7,6 @@ columns, and each block repeats the leading columns that identify a row.
 from collections.abc import Sequence
 from copy import copy
 from dataclasses import replace
-from itertools import accumulate
 
 from rich.table import Column, Table
 
@@ -48,11 +47,7 @@ def _key_columns(table: Table, width: int) -> list[Column]:
     If they leave no room for another column, return those that fit into half of the width.
     """
     columns = table.columns
-    # A blank cell repeats the one above it.
-    cells: list[list[str]] = [
-        list(accumulate(map(str, column.cells), lambda above, cell: cell or above))
-        for column in columns
-    ]
+    cells = list(map(_filled_cells, columns))
     count = 1
     while count < len(columns) and len(set(zip(*cells[:count], strict=True))) < table.row_count:
         count += 1
@@ -63,6 +58,14 @@ def _key_columns(table: Table, width: int) -> list[Column]:
     while len(keys) > 1 and natural_width(_block(table, keys, WIDTH_MAX)) > width // 2:
         keys.pop()
     return keys
+
+
+def _filled_cells(column: Column) -> list[str]:
+    """Return the texts of a column, in which a blank cell repeats the one above it."""
+    texts = [""]
+    for cell in column.cells:
+        texts.append(str(cell) or texts[-1])
+    return texts[1:]
 
 
 def _block(table: Table, columns: Sequence[Column], width: int) -> Table:
