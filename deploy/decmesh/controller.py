@@ -1,5 +1,6 @@
 """The interface of custom servos and election rules. It imports only the packages of a board."""
 
+from module_agent.custom.signals import record
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.controller import (
     Candidate,
@@ -24,4 +25,5 @@ __all__ = [
     "ServoInput",
     "State",
     "Vote",
+    "record",
 ]

@@ -23,6 +23,7 @@ from protocol.robot.named_events import event_from_fields
 from protocol.robot.states import COUNTERS
 from protocol.wire.fields import fields
 from protocol.wire.frames import TORQUE_REQUIRED, Report, TorqueFrame, encode_fields
+from protocol.wire.signals import Signals
 from protocol.wire.trace import TickTrace, Trace
 from protocol.wire.trace_differences import encode_trace
 
@@ -140,7 +141,11 @@ class _ChunkDecoder:
     def _report(self, message: StoredMessage) -> tuple[int, Report]:
         topic, _, data = message
         board, kind = self._report_topics[topic]
-        return board, _wire_form(kind, *channels.REPORTS[kind].decode([data]))
+        (report,) = channels.REPORTS[kind].decode([data])
+        if kind is Signals:
+            *head, values = astuple(report)
+            return board, Signals._make((*head, (*values,), (*values.values(),)))
+        return board, _wire_form(kind, report)
 
     def _outcome(self, end: channels.OutcomeMessage) -> Outcome:
         undriven = tuple(

@@ -1,0 +1,54 @@
+"""`decmesh.record`, and the board to which its calls belong.
+
+A board's buffer is current while the board is built and while its Python code is called. The parts
+that run custom code keep the buffer that was current in their constructor. An election without a
+body is built without one, and so records nothing.
+"""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+
+from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.signal_buffer import SignalBuffer
+
+CURRENT_SIGNALS: ContextVar[SignalBuffer | None] = ContextVar("signals", default=None)
+
+
+def record(name: str, value: float) -> None:
+    """Record a number as a signal of the calling board, such as `hip.integral_nm`.
+
+    Call it from a control law or an election rule. The signal holds its value until the next call.
+    Outside a run, and in `measure consensus`, the call does nothing.
+
+    Args:
+        name: Up to 32 ASCII letters, digits and underscores, without a leading digit. A board can
+            have 32 names.
+        value: A real number, which may be non-finite. A bool becomes 0 or 1.
+
+    Raises:
+        ValueError: The name or the value is invalid, or the board has too many names.
+
+    """
+    if (buffer := CURRENT_SIGNALS.get()) is None:
+        return
+    try:  # This is `buffer.set` for a known name, in a third of the time.
+        buffer.values[buffer.positions[name]] = value
+    except (KeyError, TypeError, ValueError, OverflowError):
+        pass
+    else:
+        buffer.is_written = True
+        return
+    buffer.set(name, value)
+
+
+@contextmanager
+def new_signals(config: BoardConfig, incarnation: int) -> Iterator[SignalBuffer | None]:
+    """Give the custom code that is built in the context a new buffer; None if there is none."""
+    period_ticks = 1 if config.cadence is None else config.cadence.ticks_per_period[config.index]
+    buffer = SignalBuffer(incarnation, period_ticks) if config.can_record else None
+    token = CURRENT_SIGNALS.set(buffer)
+    try:
+        yield buffer
+    finally:
+        CURRENT_SIGNALS.reset(token)
