@@ -12,6 +12,9 @@ from protocol.wire.fields import field
 
 SIGNALS_MAX = 32
 NAME_LENGTH_MAX = 32
+NAME_RULE = (
+    f"up to {NAME_LENGTH_MAX} ASCII letters, digits and underscores, without a leading digit"
+)
 REPEAT_TICKS = 256
 """A board repeats its held values at each multiple of this, for readers that begin mid-run."""
 _NAME = re.compile(rf"[A-Za-z_]\w{{0,{NAME_LENGTH_MAX - 1}}}", re.ASCII)

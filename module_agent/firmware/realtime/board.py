@@ -88,6 +88,8 @@ class RealtimeBoard:
             board.apply_command(command)
         self._commands.clear()
         self._collect_last_frames(latest.neighbours)
+        if board.signals is not None:
+            board.signals.slot = slot
         actuation = board.step(
             slot, self.translator.round(slot), self.translator.observation(latest)
         )
