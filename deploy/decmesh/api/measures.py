@@ -9,6 +9,7 @@ from decmesh.metrics.judging.requirements import (
     required_value,
 )
 from decmesh.metrics.measures.names import measure_names, wall_measure_names
+from decmesh.metrics.measures.signals import is_signal_measure, recorded_measures, undefined_reason
 
 
 class Measures(Mapping[str, float | None]):
@@ -20,6 +21,7 @@ class Measures(Mapping[str, float | None]):
         self._wall_names = wall_measure_names(run.trajectory.scenario)
         names = measure_names(run.trajectory.scenario) + self._wall_names
         self._names = [name for name in dict.fromkeys(names) if self._obstacle(name) is None]
+        self._names += recorded_measures(run.trajectory)
 
     def __getitem__(self, name: str) -> float | None:
         if name not in self._names:
@@ -49,4 +51,4 @@ class Measures(Mapping[str, float | None]):
             checked_requirement(text, self._run.trajectory.scenario, recorded=True)
         except ValueError as error:
             return str(error).removeprefix(f"{text!r}: ")
-        return None
+        return undefined_reason(self._run.trajectory, name) if is_signal_measure(name) else None

@@ -2,7 +2,7 @@
 
 Such a limit is meant for the scenario's own duration. In a longer run, a limit on energy rises by
 the energy that the fault-free robot uses in the added time, so the whole cost of a late fault still
-counts. A count of elections or seconds keeps only its lower limits.
+counts. A count of elections or seconds keeps only its lower limits, and a signal's last value none.
 """
 
 from collections.abc import Iterable, Mapping
@@ -52,6 +52,8 @@ def longer_results(
 
 def _adjusted(text: str, added: Energies) -> Requirement | None:
     requirement = parse_requirement(text)
+    if measure_of(requirement.measure).kind is Kind.FINAL:
+        return None
     if (added_j := added.get(requirement.measure)) is not None:
         return requirement._replace(limit=float(f"{requirement.limit + added_j:.6g}"))
     if not _is_energy(requirement.measure) and requirement.operator in (">", ">="):
