@@ -1,6 +1,7 @@
 """Tables about runs: built-in scenarios, recorded channels, exit codes and termination reasons."""
 
 from decmesh.recording.mcap.channels import channels as channels_of
+from decmesh.recording.mcap.channels import signal_channels
 from decmesh.scenario.summaries import SUMMARIES
 from deploy.codegen.markdown import attribute_docs, table
 from plant_server.session.termination import RUN_ENDS
@@ -14,8 +15,9 @@ JOINTS, ADJACENCY = ["knee", "hip"], in_line(2).adjacency
 
 def channels() -> str:
     """Return the table of all channels, marking those that exist in only one mode."""
-    lockstep = channels_of(JOINTS, ADJACENCY, emulated={0})
-    realtime = channels_of(JOINTS, ADJACENCY, in_realtime=True)
+    signals = signal_channels(JOINTS, ())
+    lockstep = channels_of(JOINTS, ADJACENCY, emulated={0}) | signals
+    realtime = channels_of(JOINTS, ADJACENCY, in_realtime=True) | signals
     both = {topic for topic in lockstep if realtime.get(topic) is lockstep[topic]}
     entries = [(topic, "" if topic in both else "lockstep", lockstep[topic]) for topic in lockstep]
     entries += [(topic, "realtime", realtime[topic]) for topic in realtime if topic not in both]

@@ -37,6 +37,7 @@ from tests.bench import (
     recorded_commands,
     same_job,
     security,
+    signals,
     spare_links,
     startup,
     step_boards,
@@ -84,6 +85,7 @@ GROUPS = {
     "commands": commands.times,
     "recorded": recorded_commands.group,
     "own-code": own_code.group,
+    "signals": signals.group,
     "batches": commands.batches,
     "study": study_cpu.group,
     "claims": passing_claims.group,
@@ -97,6 +99,7 @@ GROUPS = {
 ON_REQUEST = {
     "recorded",
     "own-code",
+    "signals",
     "batches",
     "study",
     "claims",

@@ -45,6 +45,7 @@ from protocol.wire.frames import (
 )
 from protocol.wire.log import Log
 from protocol.wire.mcu import NAME_LENGTH_MAX, FunctionShare, Mcu
+from protocol.wire.signals import Signals
 from protocol.wire.timing import TickTiming, Timing
 from protocol.wire.trace import HeardFrame, TakenFrames, TickTrace, Trace
 from protocol.wire.user_frames import USER_DATA_BYTES_MAX, UserFrame, UserFrames
@@ -76,6 +77,7 @@ SAMPLES: list[Any] = [
     Mcu(2**31, 1, 7, 50_000, 40_000, 1_500, (FunctionShare(0, "crc32", 2_000),), (41_900, 42_000)),
     UserFrames(2**31, 1, 7, 6, (UserFrame(0x101, bytes(8), 400_000),) * 2),
     Log(2**31, 1, 7, 0, 7_000_250, "ready"),
+    Signals(2**31, 1, 7, 0, ("term", "integral_nm"), (3.0, -0.5)),
 ]
 ENROLMENTS: list[Any] = [
     EnrolmentRequest(VERSION, "robot", "knee", 0, bytes(32), 2**63 - 1, 3, 0, 10.0, 0.5, 0.25, 0.2),
@@ -314,7 +316,7 @@ def _largest(message: Any) -> Any:
     plain: dict[type, Any] = {str: "x" * text_bytes, bytes: bytes(LONGEST_COMMAND)}
     values: list[Any] = []
     for field in fields_of(message):
-        if field.name == "roll":  # Its size is tested with the reading.
+        if field.name == "roll" or (message is Signals and field.repeats):  # Tested with their use.
             values.append(())
         elif message is StallReport and field.type is str:
             values.append(

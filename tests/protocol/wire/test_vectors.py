@@ -132,7 +132,8 @@ def test_every_kind_has_a_vector() -> None:
 @pytest.mark.parametrize("kind", KINDS)
 def test_every_kind_has_its_section_with_its_table(kind: type) -> None:
     """`deploy.codegen` keeps the content of each table up to date."""
-    pages = README + FIRMWARE
+    signals = Path(frames.__file__).parents[2] / "deploy/docs/reference/signals.md"
+    pages = README + FIRMWARE + signals.read_text(encoding="utf-8")
     _, _, section = pages.partition(f"### {kind.__name__} (kind {KINDS[kind]})")
     section, _, _ = section.partition("\n### ")
     name = re.sub("(?<=[a-z])(?=[A-Z])", "-", kind.__name__).lower()
