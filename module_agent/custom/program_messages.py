@@ -22,26 +22,35 @@ from protocol.wire.frames import MAGNITUDE_MAX
 Message = dict[str, Any]
 
 
-class StartReply(Struct, forbid_unknown_fields=True):
+class Reply(Struct, forbid_unknown_fields=True, kw_only=True):
+    """The fields that any reply may have."""
+
+    signals: dict[str, Any] | None = None
+    """`record` checks the values, because its error names the signal."""
+
+
+class StartReply(Reply):
     """The reply to `start`."""
 
 
-class TickReply(Struct, forbid_unknown_fields=True):
+class TickReply(Reply):
     """The reply to `tick`."""
 
     torque_nm: float
 
 
-class _Best(Struct, forbid_unknown_fields=True):
+class Best(Struct, forbid_unknown_fields=True):
+    """The candidate of a vote."""
+
     urgency: Annotated[float, Meta(ge=0.0, le=MAGNITUDE_MAX)]
     board: Annotated[float, Meta(ge=0, multiple_of=1)]
     """Some languages write every number with a decimal point."""
 
 
-class RoundReply(Struct, forbid_unknown_fields=True):
+class RoundReply(Reply):
     """The reply to `round`."""
 
-    best: _Best
+    best: Best
     enabled: bool
     silent: bool = False
     payload: Annotated[tuple[float, ...], Meta(max_length=PAYLOAD_MAX)] = ()

@@ -14,6 +14,7 @@ from decmesh.scenario.load import load
 from module_agent.custom import program, program_messages
 from module_agent.custom.calls import call_counter
 from module_agent.custom.sandbox import SandboxedController, SandboxedRule
+from module_agent.custom.signals import new_signals
 from module_agent.firmware.config import board_config
 from module_agent.firmware.controller import Candidate, FaultError, Message, Round, ServoInput, Vote
 from module_agent.firmware.election.protocols import NodeConfig
@@ -119,9 +120,16 @@ def printing(text):
 
 
 BEST = '{{"best": {{"urgency": {}, "board": {}}}, "enabled": {}}}'
+LONG = json.dumps({"signals": dict.fromkeys("abcdefghijkl", 0.5)})[:-1] + ", "
 FAILURES = [
     ("start", "sys.exit(3)", "exited with code 3"),
-    ("start", printing("ready"), "'start' with 'ready', which is not JSON"),
+    ("start", printing("{ready"), "'start' with '{ready', which is not JSON"),
+    ("start", "while True: print('ready')", "1,000 lines"),
+    ("tick", printing(LONG + '"torque": 2}'), '"torque": 2'),
+    ("tick", printing(LONG + '"torque": 2}'), "torque_nm, signals"),
+    ("tick", printing(LONG + '"torque_nm": "x"}'), '"torque_nm": "x"'),
+    ("tick", printing(LONG + '"torque_nm": NaN}'), '"torque_nm": NaN'),
+    ("round", printing('{"best": {"id": 1}}'), "urgency, board"),
     ("tick", "sys.exit()", "exited with code 0"),
     ("tick", "import os; os.kill(os.getpid(), 9)", "SIGKILL"),
     ("tick", printing(""), "not JSON"),
@@ -143,6 +151,7 @@ FAILURES = [
     ("round", printing(BEST.format(1, 0, 1)), "expected bool"),
 ]
 HANGS = [
+    ("start", printing("ready"), "build it first"),
     ("start", "while True: pass", "did not reply"),
     ("tick", "pass", "flush"),
     ("tick", "sys.stdout.write('{\"torque_nm\": 1}')", "newline"),
@@ -187,6 +196,38 @@ def test_only_a_search_waits_less_for_a_program_that_has_hung(config, monkeypatc
     for is_search, limit in ((True, "0.2 s"), (False, "0.2 s"), (True, "0.1 s")):
         monkeypatch.setattr(call_counter.published, "is_search", is_search, raising=False)
         assert limit in fault_of(config, "tick", "pass").summary
+
+
+def test_a_banner_goes_to_standard_error(config, capsys):
+    law = servo(config, fails_at="start", failure=printing("\n> start {x}\n\n {}"))
+    assert law.torque_nm(SEEN) == -(7.0 * 9.81 * 8.0)
+    assert capsys.readouterr().err == "\n> start {x}\n\n"
+
+
+def with_signals(signals):
+    return f"print(json.dumps(reply | {{'signals': {signals!r}}}))"
+
+
+@pytest.mark.parametrize("message", ["start", "tick", "round"])
+def test_any_reply_can_record_signals(config, message):
+    params = {"fails_at": message, "failure": with_signals({"a": 3, "b": True, "c": None})}
+    is_rule = message == "round"
+    with new_signals(config, 1) as buffer:
+        method = rule(config, **params).vote if is_rule else servo(config, **params).torque_nm
+    method(seen := NOW if is_rule else SEEN)
+    (report,) = buffer.take(seen.tick)[0].reports(1)
+    assert (report.tick, report.names) == (seen.tick, ("a", "b", "c"))
+    assert repr(report.values) == "(3.0, 1.0, nan)"
+
+
+@pytest.mark.parametrize(
+    ("signals", "text"),
+    [({"a b": 1}, "'a b'"), ({"term": "3"}, "'term'"), ({f"s{i}": i for i in range(33)}, "'s32'")],
+)
+def test_an_invalid_signal_fails_only_where_signals_are_recorded(config, signals, text):
+    with new_signals(config, 1):
+        assert_one_line(fault_of(config, "round", with_signals(signals)), config, text)
+    assert rule(config, fails_at="round", failure=with_signals(signals)).vote(NOW).best.board == 2
 
 
 def test_a_script_without_its_interpreter_fails_the_run(tmp_path: Path):
