@@ -101,6 +101,20 @@ def test_a_module_of_the_user_keeps_its_name_and_parameters(tmp_path: Path, plac
     assert decmesh.Scenario(file)["board.knee.params"] == {"command": COMMAND}
 
 
+@pytest.mark.slow
+def test_a_script_that_loads_its_own_scenario_is_imported_once(tmp_path: Path):
+    file = project(tmp_path / "a")
+    (file.parent / "program.py").write_text(
+        "import decmesh, os\n"
+        "with open('depth', 'a') as depth: depth.write('x')\n"
+        f"if os.path.getsize('depth') < 3: decmesh.run({str(file)!r})\n"
+    )
+    with pytest.raises(decmesh.ScenarioError, match=r"program\.py.*rename.*__main__") as error:
+        load(str(file))
+    assert "\n" not in str(error.value)
+    assert Path("depth").read_text() == "x"
+
+
 @pytest.mark.parametrize(
     ("params", "text"),
     [
@@ -111,6 +125,8 @@ def test_a_module_of_the_user_keeps_its_name_and_parameters(tmp_path: Path, plac
         ('{command="cat \\u0000"}', "NUL"),
         ("{command='no-such-interpreter agent.py'}", "no-such-interpreter is not in PATH"),
         ("{command='agent.py'}", "write ./agent.py"),
+        ("{command='GAIN=2 cat'}", "put env"),
+        ("{command='LIB=/a/b cat'}", "put env"),
         ("{command='./agent.py'}", "chmod"),
         ("{command='build/agent'}", "build/agent not found"),
         ("{command='sh start.sh'}", "start.sh not found"),

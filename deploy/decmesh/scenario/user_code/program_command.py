@@ -23,6 +23,7 @@ SCRIPT_SUFFIXES = frozenset({
 _QUOTED = re.compile(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*\"""", re.DOTALL)
 SET_COMMAND = 'set params.command, e.g. to "node agent.js"'
 _SHELL_OPERATOR = re.compile(r"[|&;<>`]+|\$\(")
+_ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=")
 _BUILT_IN = Path(__file__).parents[2] / "scenarios"
 
 
@@ -74,7 +75,10 @@ def command_problem(params: Mapping[str, Any], folders: Sequence[Path]) -> str |
     """Return why the program cannot be started on this machine, or None."""
     if problem := params_problem(params):
         return problem
-    problem = _missing_file(split_command(params[COMMAND]), program_folder(params, folders))
+    argv = split_command(params[COMMAND])
+    problem = _missing_file(argv, program_folder(params, folders))
+    if problem and _ASSIGNMENT.match(argv[0]):
+        problem = f"{argv[0]} sets a variable only in a shell; put env before it"
     return problem and one_line(f"cannot start {params[COMMAND]!r:.80}: {problem}")
 
 
