@@ -46,8 +46,9 @@ def _is_full_disk(error: BaseException) -> bool:
 
 def _is_raised_by_hand(error: BaseException) -> bool:
     """Return whether a `raise` statement made up an error, without a failed system call."""
-    *_, origin = filter(_is_full_disk, causes(error))
-    trace = origin.__traceback__
+    # If `close` fails, C code chains the errors of its layers. Only the last has a traceback.
+    traces = (cause.__traceback__ for cause in reversed(causes(error)) if _is_full_disk(cause))
+    trace = next(filter(None, traces), None)
     while trace is not None and trace.tb_next is not None:
         trace = trace.tb_next
     return trace is None or trace.tb_frame.f_code.co_code[trace.tb_lasti] == opmap["RAISE_VARARGS"]

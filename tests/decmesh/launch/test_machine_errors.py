@@ -14,6 +14,7 @@ from protocol.robot.scenario import ScenarioError, UnfitMachineError
 from tests.decmesh.launch.tasks import call_custom, custom_file
 
 FULL = "os.write(os.open('/dev/full', os.O_WRONLY), b'x')"
+FULL_ON_CLOSE = "file = open('/dev/full', 'w'); file.write('x'); file.close()"
 FULL_IN_NUMPY = "import numpy; numpy.zeros(100_000).tofile('/dev/full')"
 FULL_IN_SQLITE = (
     "import sqlite3; db = sqlite3.connect(':memory:'); db.execute('pragma max_page_count = 1');"
@@ -67,7 +68,14 @@ def test_custom_code_fails_by_its_own_exceptions(tmp_path, call):
 
 @needs_full_device
 @pytest.mark.parametrize(
-    "code", [(FULL, "pass"), ("pass", FULL), (FULL_IN_NUMPY, "pass"), (FULL_IN_SQLITE, "pass")]
+    "code",
+    [
+        (FULL, "pass"),
+        ("pass", FULL),
+        (FULL_IN_NUMPY, "pass"),
+        (FULL_IN_SQLITE, "pass"),
+        (FULL_ON_CLOSE, "pass"),
+    ],
 )
 def test_a_full_disk_is_not_the_fault_of_custom_code(tmp_path, code):
     with pytest.raises(MachineError) as error, machine_checked():
