@@ -7,6 +7,7 @@ from pathlib import Path
 
 from module_agent.firmware.config import BoardConfig, board_config
 from module_agent.process import configuration
+from module_agent.process.open_files import flushed_before_exit
 from module_agent.process.runtime import serve
 from protocol.process import priority
 from protocol.process.addresses import parse_port
@@ -33,12 +34,15 @@ def main() -> int:
         signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGINT])  # `decmesh board` blocks it.
         if arguments.lifeline:
             stop_at_end_of_input()
-        return serve(
-            *_load_config(arguments),
-            arguments.gdb,
-            priority=arguments.realtime_priority,
-            by_hand=not arguments.lifeline,
-        )
+        config, rig = _load_config(arguments)
+        with flushed_before_exit(config.joint, needed=bool(config.controller or config.rule)):
+            return serve(
+                config,
+                rig,
+                arguments.gdb,
+                priority=arguments.realtime_priority,
+                by_hand=not arguments.lifeline,
+            )
     except UnknownJointError as error:
         print(error, file=sys.stderr)
         return rejection_code(EnrolmentVerdict.UNKNOWN_JOINT)
