@@ -2,8 +2,9 @@
  * (module_agent/step/servo.py) and writes to the same pipes as `HostLibrary`.
  *
  * In an ordinary tick, all inputs fit single precision, and the law promptly returns a finite
- * torque without printing. Python runs all other ticks. If the request has been sent, Python
- * continues with the part of the reply that has been read, so the law computes each tick once.
+ * torque without printing or naming a new signal. Python runs all other ticks. If the request has
+ * been sent, Python continues with the part of the reply that has been read, so the law computes
+ * each tick once.
  */
 #pragma once
 
@@ -17,6 +18,7 @@
 #include "../../protocol/process/bell.h"
 #include "relay.h"
 #include "step/decmesh_servo.h"
+#include "step/runner_reply.h"
 
 /* Only Python handles signals and locates a hang. It therefore runs one tick in each such interval,
  * and takes over the wait for a reply that needs longer. */
@@ -36,11 +38,11 @@ typedef struct { /* the request of `step/runner.c` */
   decmesh_frame frames[SERVO_FRAMES];
 } servo_request_t;
 
-typedef struct { /* its reply without frames and text */
-  uint32_t signal, outputs_size;
-  uint64_t printed_size;
+typedef struct { /* its reply without frames, names and text */
+  reply_head_t head;
   float torque_nm;
   char other_outputs[offsetof(decmesh_outputs, frames) - sizeof(float)];
+  char row[sizeof(signal_row_t)];
 } servo_reply_t;
 
 typedef struct { /* `ServoPipes.quiet_ticks` */
@@ -50,7 +52,8 @@ typedef struct { /* `ServoPipes.quiet_ticks` */
 typedef struct {
   int requests, replies;
   int64_t python_due_ns;
-  Py_buffer quiet_ticks; /* It is held only while the pipes are open. */
+  Py_buffer quiet_ticks; /* These two are held only while the pipes are open. */
+  PyObject *signal_rows;
   servo_request_t request;
   servo_reply_t reply;
   Py_ssize_t reply_size;
@@ -64,15 +67,20 @@ static bool servo_pipes_are_open(const servo_pipes_t *pipes) {
   return pipes->quiet_ticks.obj != NULL;
 }
 
-static void servo_pipes_close(servo_pipes_t *pipes) { PyBuffer_Release(&pipes->quiet_ticks); }
+static void servo_pipes_close(servo_pipes_t *pipes) {
+  PyBuffer_Release(&pipes->quiet_ticks);
+  Py_CLEAR(pipes->signal_rows);
+}
 
 /* Take the values of a `ServoPipes`. It can set an exception. */
 static void servo_pipes_open(servo_pipes_t *pipes, PyObject *values) {
   const char *config;
   Py_ssize_t config_size;
-  if (!PyArg_ParseTuple(values, "iiy#w*", &pipes->requests, &pipes->replies, &config, &config_size,
-                        &pipes->quiet_ticks))
+  PyObject *signal_rows, *flush_signals;
+  if (!PyArg_ParseTuple(values, "iiy#w*YO", &pipes->requests, &pipes->replies, &config,
+                        &config_size, &pipes->quiet_ticks, &signal_rows, &flush_signals))
     return;
+  pipes->signal_rows = Py_NewRef(signal_rows);
   if (config_size != sizeof(decmesh_config) || pipes->quiet_ticks.len != sizeof(quiet_ticks_t)) {
     servo_pipes_close(pipes);
     PyErr_BadArgument();
@@ -154,8 +162,23 @@ static bool fill_servo_request(servo_request_t *request, const board_t *board,
 
 static bool has_ordinary_reply(const servo_pipes_t *pipes) {
   const servo_reply_t *reply = &pipes->reply;
-  return pipes->reply_size == sizeof *reply && reply->signal == 0 && reply->printed_size == 0 &&
-         reply->outputs_size == offsetof(decmesh_outputs, frames) && isfinite(reply->torque_nm);
+  return (size_t)pipes->reply_size == offsetof(servo_reply_t, row) + reply->head.row_size &&
+         is_quiet_reply(&reply->head) &&
+         reply->head.outputs_size == offsetof(decmesh_outputs, frames) &&
+         isfinite(reply->torque_nm);
+}
+
+/* Append the reply's row of signals, if any. Returns false if memory has run out. */
+static bool keep_signal_row(servo_pipes_t *pipes) {
+  Py_ssize_t start = PyByteArray_GET_SIZE(pipes->signal_rows), size = pipes->reply.head.row_size;
+  if (size == 0)
+    return true;
+  if (PyByteArray_Resize(pipes->signal_rows, start + size) < 0) {
+    PyErr_Clear();
+    return false;
+  }
+  memcpy(PyByteArray_AS_STRING(pipes->signal_rows) + start, pipes->reply.row, (size_t)size);
+  return true;
 }
 
 /* Returns the number of bytes read, which is 0 after a timeout, a signal or an error. */
@@ -175,7 +198,7 @@ static servo_progress_t servo_pipes_exchange(servo_pipes_t *pipes, const board_t
   bool is_sent = write(pipes->requests, &pipes->request, sizeof pipes->request) > 0;
   pipes->reply_size = is_sent ? read_servo_reply(pipes) : 0;
   PyEval_RestoreThread(thread);
-  if (!has_ordinary_reply(pipes))
+  if (!has_ordinary_reply(pipes) || !keep_signal_row(pipes))
     return is_sent ? SERVO_SENT : SERVO_NOT_SENT;
   quiet_ticks_t *quiet = pipes->quiet_ticks.buf;
   quiet->count++;

@@ -36,8 +36,8 @@ static bool receive_reply(int pipe, station_t *station) {
     return false;
   size_t outputs_size =
       offsetof(decmesh_outputs, frames) + reply->outputs.frame_count * sizeof(decmesh_frame);
-  return reply->signal == 0 && reply->printed_size == 0 && reply->outputs_size == outputs_size &&
-         station->reply_size == offsetof(reply_t, outputs) + outputs_size;
+  return is_quiet_reply(&reply->head) && reply->head.outputs_size == outputs_size &&
+         station->reply_size == offsetof(reply_t, outputs) + outputs_size + reply->head.row_size;
 }
 
 bool exchange_with_libraries(loop_t *loop) {

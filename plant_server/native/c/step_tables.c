@@ -4,8 +4,8 @@
 /* A block of slow libraries ends after this time, so that Python handles signals. */
 #define BLOCK_S_MAX 0.1
 
-/* The places in `StepTables` of the tables whose size changes, and of the list of replies. */
-enum { FLIGHTS, QUEUED, ARRIVALS, PASSAGES, SENT, REPLIES, FIXED_TABLES };
+/* The places in `StepTables` of the tables whose size changes, the replies and the signals. */
+enum { FLIGHTS, QUEUED, ARRIVALS, PASSAGES, SENT, REPLIES, SIGNAL_ROWS, FIXED_TABLES };
 
 /* Give each line its arbiter and its ports, which are consecutive. */
 static void connect_ports(loop_t *loop, const port_row_t *rows, size_t count) {
@@ -94,6 +94,7 @@ void take_steps(loop_t *loop, PyObject *tables) {
   take_fixed(loop, tables);
   if (PyErr_Occurred())
     return;
+  steps->signal_rows = PyTuple_GET_ITEM(tables, SIGNAL_ROWS);
   /* In one tick, each port's old and new queue can be sent, besides the frame on each line. Without
    * the bus, each board's new frames arrive. */
   steps->arrival_capacity = (2 * DECMESH_SENT_MAX + 1) * (steps->port_count + size);
@@ -117,6 +118,12 @@ static void append(PyObject *tables, int index, const void *rows, size_t size) {
   Py_ssize_t start = PyByteArray_GET_SIZE(table);
   if (size > 0 && !PyErr_Occurred() && PyByteArray_Resize(table, start + (Py_ssize_t)size) == 0)
     memcpy(PyByteArray_AS_STRING(table) + start, rows, size);
+}
+
+void store_signal_row(const steps_t *steps, int board) {
+  const reply_t *reply = &steps->stations[board].reply;
+  const char *row = (const char *)reply + sizeof reply->head + reply->head.outputs_size;
+  append(steps->signal_rows, board, row, reply->head.row_size);
 }
 
 static void store_station(loop_t *loop, int board, PyObject *tables) {
