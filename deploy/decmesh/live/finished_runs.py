@@ -11,7 +11,7 @@ from decmesh.live.server import Request, Routes
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
 from decmesh.metrics.judging.judgement import Status
-from decmesh.metrics.judging.verdict_text import verdict_text, warning_lines
+from decmesh.metrics.judging.verdict_text import verdict_text, warning_lines, with_cause_lines
 from decmesh.metrics.judging.verdicts import divergence_fix
 from decmesh.recording.as_scenario import saved_scenario
 from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, FELL, STOPPED
@@ -68,7 +68,7 @@ def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeV
         headline=headline.format(f"{tick * run.tick_s:.3f} s", fix=divergence_fix(run)),
         cause=cause,
         severity=SEVERITIES[analysis.status],
-        warnings=list(warning_lines(analysis.verdicts)),
+        warnings=list(map(with_cause_lines, warning_lines(analysis.verdicts))),
         can_save=run.scenario.realtime is None,
         can_repeat=can_repeat,
         requirements=[

@@ -33,6 +33,8 @@ from protocol.robot.states import State
 
 CELLS_PER_BLOCK = 24_576
 """Rows times joints."""
+SIGNALS_PER_CELL = 16
+"""So many named signals take about as much memory as the columns of a joint."""
 CHANGES = "changes"
 """The only event field that is expanded into one column per entry."""
 SIDEWAYS = "left_n"
@@ -59,7 +61,7 @@ def tables(
     `measure_elections` returns the last columns of `epochs`, for a planar robot or a leg.
     """
     run = recording.trajectory
-    size = max(1, CELLS_PER_BLOCK // len(run.joints))
+    size = max(1, CELLS_PER_BLOCK // (len(run.joints) + len(run.signals) // SIGNALS_PER_CELL))
 
     def ticks() -> Iterator[Table]:
         for rows in blocks(run.ticks, size):
@@ -123,6 +125,8 @@ def _ticks(recording: Recording, rows: slice) -> Iterator[tuple[str, Column]]:
         yield f"{link_name}_size_bytes", frames.frame_bytes[rows]
         yield f"{link_name}_sent_ns", frames.sent_ns[rows]
         yield f"{link_name}_arrived_ns", frames.arrived_ns[rows]
+    for name, signal in run.signals.items():
+        yield name, np.ma.masked_array(signal.values, ~signal.is_set)
 
 
 def _ground_contact(run: Trajectory) -> Iterator[tuple[str, Column]]:

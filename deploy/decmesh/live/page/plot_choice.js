@@ -13,7 +13,8 @@ const LABELS = new Map([
   ["MCU load", "MCU"],
   ["Control errors", "Errors"],
 ]);
-const rank = ({ title }) => [...LABELS.keys()].indexOf(title);
+// Any other plot is a signal, which the user has asked for, so it follows the first.
+const rank = ({ title }) => (LABELS.has(title) ? [...LABELS.keys()].indexOf(title) : 0.5);
 
 export class PlotChoice {
   constructor(area, onChange) {
@@ -25,14 +26,17 @@ export class PlotChoice {
   add(title, figure) {
     const plot = { title, figure, button: element(this.buttons, "button", "", LABELS.get(title) ?? title) };
     plot.button.title = `Show or hide: ${title}`;
-    plot.button.onclick = () => {
-      this.automatic = false;
-      this.show(plot, figure.hidden);
-      if (!figure.hidden) this.scrollTo(plot);
-      this.onChange();
-    };
+    plot.button.onclick = () => this.choose(plot, figure.hidden);
     this.plots.push(plot);
     this.show(plot, true);
+    return plot;
+  }
+
+  choose(plot, shown) {
+    this.automatic = false;
+    this.show(plot, shown);
+    if (shown) this.scrollTo(plot);
+    this.onChange();
   }
 
   show({ figure, button }, shown) {
