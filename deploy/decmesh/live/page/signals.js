@@ -8,7 +8,10 @@ const PLOTS_AT_FIRST = 3;
 const LIVE_PAUSE_MS = 300;
 const MARK_PX = 3;
 
-const label = (value) => (value && Math.abs(value) < 1e-3 ? value.toExponential(1) : number(value, 5));
+function label(value) {
+  const size = Math.abs(value);
+  return size && (size < 1e-3 || size >= 1e6) ? Number(value.toPrecision(5)).toExponential().replace(/^-/, "−") : number(value, 5);
+}
 
 class SignalChart {
   constructor(timeline, name, index) {

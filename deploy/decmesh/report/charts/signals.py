@@ -9,7 +9,7 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import MaxNLocator
 
-from decmesh.plots.drawing import INK, SEGMENT_STYLES, board_colour
+from decmesh.plots.drawing import INK, SEGMENT_COLOURS, SEGMENT_STYLES
 from decmesh.plots.figures import WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.plots.signal_steps import Steps
@@ -22,6 +22,7 @@ PANEL_IN, LEGEND_ROW_IN = 0.7, 0.13
 MARKS_MAX = 150
 Panel = Mapping[int, Steps]
 """The curves of one name, by board."""
+Style = dict[str, Any]
 Range = tuple[float, float]
 
 
@@ -49,15 +50,14 @@ def signal_chart(
     heights += [strips.LANE_IN * len(lanes)] * bool(lanes)
     key, *rows = strips.stacked_panels(heights, time_s, left_in)
     key.set_axis_off()
-    handles = [Line2D([], [], **_style(run, board)) for board in boards]
+    styles = {board: _style(board, order) for order, board in enumerate(boards)}
+    handles = [Line2D([], [], **style) for style in styles.values()]
     add_legend(key, handles, labels, ncols=columns, loc="center left", borderaxespad=0.0)
     for axes, (name, value_range) in zip(rows, limits.items(), strict=False):
         axes.set_ylim(value_range)
-        _draw_panel(axes, run, name, panels.get(name, {}))
+        _draw_panel(axes, run, name, panels.get(name, {}), styles)
     for axes, leg in zip(rows[len(limits) :], legs, strict=False):
         strips.draw_winners(axes, strips.Strips(leg.recording, leg.epochs, ()))
-        if run.two_legs:
-            axes.set_ylabel(leg.label)
     if lanes:
         draw_timeline(rows[-1], run.analysis.spans, tick_s, time_s, plot_in)
         strips.label_rows(rows[-1], lanes[::-1])
@@ -68,21 +68,25 @@ def signal_chart(
     return key.figure
 
 
-def _style(run: ReportedRun, board: int) -> dict[str, Any]:
-    dashes = SEGMENT_STYLES[board % len(SEGMENT_STYLES)]
-    return {"color": board_colour(board, len(run.joints)), "linestyle": dashes, "linewidth": 0.9}
+def _style(board: int, order: int) -> Style:
+    """Keep the first line solid, since dashes hide short gaps. A repeated colour changes dashes."""
+    repeats, colour = divmod(board, len(SEGMENT_COLOURS))
+    dashes = SEGMENT_STYLES[(order + repeats) % len(SEGMENT_STYLES) if order else 0]
+    return {"color": SEGMENT_COLOURS[colour], "linestyle": dashes, "linewidth": 0.9}
 
 
-def _draw_panel(axes: Axes, run: ReportedRun, name: str, panel: Panel) -> None:
+def _draw_panel(
+    axes: Axes, run: ReportedRun, name: str, panel: Panel, styles: Mapping[int, Style]
+) -> None:
     only = f"{run.joints[next(iter(panel))]}." if len(panel) == 1 else ""
     strips.strip_title(axes, only + name)
-    axes.yaxis.set_major_locator(MaxNLocator(4))
+    axes.yaxis.set_major_locator(MaxNLocator(5, steps=[1, 2, 5, 10]))
     axes.yaxis.set_major_formatter("{x:.11g}")  # An offset or a factor would cover the title.
     if not panel:
         axes.text(0.5, 0.5, "not recorded", transform=axes.transAxes, ha="center", color=INK)
     mark_s = np.ptp(axes.get_xlim()) / MARKS_MAX
     for board, curve in panel.items():
-        times_s, style = curve.ticks * run.recording.trajectory.tick_s, _style(run, board)
+        times_s, style = curve.ticks * run.recording.trajectory.tick_s, styles[board]
         values = np.where(curve.on_scale, curve.values, np.nan)
         axes.plot(times_s, values, drawstyle="steps-post", **style)
         if len(marks_s := times_s[curve.off_scale]):
