@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 
 from module_agent.firmware.config import BoardConfig
-from module_agent.firmware.signal_buffer import SignalBuffer
+from module_agent.firmware.signal_buffer import SignalBuffer, SignalError
 
 CURRENT_SIGNALS: ContextVar[SignalBuffer | None] = ContextVar("signals", default=None)
 
@@ -39,7 +39,10 @@ def record(name: str, value: float) -> None:
     else:
         buffer.is_written = True
         return
-    buffer.set(name, value)
+    try:
+        buffer.set(name, value)
+    except SignalError as error:  # A report names the exception's class, which must be public.
+        raise ValueError(str(error)) from None
 
 
 @contextmanager

@@ -1,5 +1,7 @@
 """The measures of signals in requirements, claims and studies."""
 
+import re
+
 import pytest
 
 import decmesh
@@ -65,3 +67,16 @@ def test_an_election_without_a_body_records_nothing():
     rule = RULE["election.protocol"]
     table = decmesh.measure_consensus(graph="line", boards=3, loss=0, epochs=3, protocol=rule)
     assert [row["wrong_winner"] for row in table] == [0]
+
+
+def test_a_study_gives_each_reason_for_a_missing_value(caplog):
+    vary = {"board.hip.params.script": ["5,x,nan", "5,y,1"]}
+    decmesh.study("paper", set=settings(0.1), vary=vary, measure="hip.x.max", workers=1)
+    assert "1 of 2 runs: hip.x is nan" in caplog.text
+    assert "1 of 2 runs: hip.x was never recorded" in caplog.text
+
+
+def test_an_invalid_name_in_the_follow_up_is_reported_before_the_fall():
+    keys = settings(script="900,a b,1") | {"event": [UNPLUG]}
+    (reason,) = decmesh.run("paper", set=keys, follow_up=True).summary["reasons"]
+    assert re.match(r"hip failed.* ValueError.*'a b'.*signal_laws.py:.*fell", reason["message"])
