@@ -11,8 +11,9 @@ import os
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cache
+from io import BufferedRandom
 from math import prod
-from tempfile import SpooledTemporaryFile, gettempdir
+from tempfile import TemporaryFile, gettempdir
 from typing import Any
 from weakref import WeakSet, finalize
 
@@ -33,12 +34,19 @@ _mappings: WeakSet[mmap.mmap] = WeakSet()
 class ColumnBuffer:
     """A growing array. Rows that are never written hold `fill`. Methods raise OSError."""
 
-    def __init__(self, dtype: DTypeLike, *row_shape: int, fill: float = 0) -> None:
+    def __init__(
+        self, dtype: DTypeLike, *row_shape: int, fill: float = 0, expected_rows: int = 0
+    ) -> None:
+        """`expected_rows` only saves the copies of a column that grows in memory."""
         self.rows = 0
         self._dtype, self._row_shape, self._fill = np.dtype(dtype), row_shape, fill
         self._row_bytes = self._dtype.itemsize * prod(row_shape)
-        self._file = SpooledTemporaryFile(RESIDENT_BYTES_MAX, dir=scratch_folder())  # noqa: SIM115
-        self._close = finalize(self, _discard, self._file)
+        self._expected_rows = expected_rows
+        self._memory = np.empty((0, *row_shape), dtype)
+        """The rows and spare capacity, until there is a file."""
+        self._is_shared = False
+        """Whether a snapshot refers to that memory, so that the next write must copy it."""
+        self._file: BufferedRandom | None = None
 
     def __deepcopy__(self, _memo: object) -> "ColumnBuffer":
         copy = ColumnBuffer(self._dtype, *self._row_shape, fill=self._fill)
@@ -65,7 +73,8 @@ class ColumnBuffer:
         try:
             return self._array(self.rows if rows is None else rows)
         finally:
-            self._close()
+            if self._file is not None:
+                _discard(self._file)
 
     def snapshot(self, extra_rows: ArrayLike = ()) -> NDArray[Any]:
         """Return the rows so far and some extra ones, which later rows will overwrite."""
@@ -79,6 +88,9 @@ class ColumnBuffer:
         if not size or not (self.rows or self._fill):
             return np.zeros(shape, self._dtype)  # Untouched zeros occupy no memory.
         self._extend(rows)
+        if self._file is None:
+            self._is_shared = True
+            return self._memory[:rows]
         if size <= RESIDENT_BYTES_MAX:
             return self._read(0, rows)
         mapping = mmap.mmap(self._file.fileno(), size)
@@ -90,6 +102,8 @@ class ColumnBuffer:
             self.append(np.full((min(rows - self.rows, BLOCK_ROWS), *self._row_shape), self._fill))
 
     def _read(self, first: int, end: int) -> NDArray[Any]:
+        if self._file is None:
+            return self._memory[first:end].copy()
         self._file.seek(first * self._row_bytes)
         block = np.empty((end - first, *self._row_shape), self._dtype)
         size = self._file.readinto(block.data)
@@ -98,17 +112,40 @@ class ColumnBuffer:
 
     def _write(self, first: int, block: NDArray[Any]) -> None:
         assert block.nbytes == len(block) * self._row_bytes, "rows have the column's shape"
-        self._file.seek(first * self._row_bytes)
+        end = first + len(block)
+        if self._file is None and end * self._row_bytes <= RESIDENT_BYTES_MAX:
+            self._reserve(end)
+            self._memory[first:end] = block.reshape(len(block), *self._row_shape)
+        else:
+            self._write_file(first, block)
+        self.rows = max(self.rows, end)
+
+    def _reserve(self, rows: int) -> None:
+        if rows > len(self._memory) or self._is_shared:
+            wanted = max(rows, 2 * self.rows, self._expected_rows)
+            capacity = (
+                min(wanted, RESIDENT_BYTES_MAX // self._row_bytes) if self._row_bytes else wanted
+            )
+            memory = np.empty((capacity, *self._row_shape), self._dtype)
+            memory[: self.rows] = self._memory[: self.rows]
+            self._memory, self._is_shared = memory, False
+
+    def _write_file(self, first: int, block: NDArray[Any]) -> None:
         try:
+            if self._file is None:
+                self._file = TemporaryFile(dir=scratch_folder())  # noqa: SIM115 - it outlives the call
+                finalize(self, _discard, self._file)
+                self._file.write(self._memory[: self.rows].data)
+                self._memory = np.empty(0)
+            self._file.seek(first * self._row_bytes)
             self._file.write(np.ascontiguousarray(block).data)
             self._file.flush()
         except OSError as error:
             place = f"for temporary files in {scratch_folder() or gettempdir()} (set TMPDIR)"
             raise OSError(error.errno, f"{error.strerror} {place}") from error
-        self.rows = max(self.rows, first + len(block))
 
 
-def _discard(file: "SpooledTemporaryFile[bytes]") -> None:
+def _discard(file: BufferedRandom) -> None:
     with suppress(OSError):  # Closing flushes, which fails again on a full disk.
         file.close()
 
