@@ -8,6 +8,7 @@ which chooses its own steps.
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from functools import lru_cache
 
 from msgspec.structs import replace
 
@@ -22,6 +23,8 @@ from protocol.robot.scenario import SUBSTEPS_MAX, Scenario, ScenarioError
 UNITS = {"stiffness": "nm_rad", "damping": "nm_s_rad"}
 ROTOR_RATIO_MAX = 1e10
 """A rotor this much larger than the two segments that it couples leaves them six valid digits."""
+_cached_demand = lru_cache(maxsize=4)(step_demand)
+"""The runs of a search or a study mostly have the same body."""
 
 
 def check_steps(scenario: Scenario) -> None:
@@ -82,10 +85,10 @@ def segments_after(
 
 def _demand(config: PlantConfig, segments: Sequence[Segment]) -> StepDemand:
     _check_rotors(config, segments)
-    return step_demand(
-        segments,
-        [*_built_in_elements(config), *_unattended_elements(config)],
-        initial_angles_rad=config.initial_angles_rad,
+    return _cached_demand(
+        tuple(segments),
+        (*_built_in_elements(config), *_unattended_elements(config)),
+        initial_angles_rad=tuple(config.initial_angles_rad),
         structure=config.structure,
         arithmetic=config.run.math,
         duration_s=config.run.ticks * config.run.tick_s,
