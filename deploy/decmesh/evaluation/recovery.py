@@ -9,6 +9,7 @@ hide state. With two legs, the motion includes the feet and the sideways sway (`
 from math import ceil, radians
 
 import numpy as np
+from numpy.typing import ArrayLike
 
 from decmesh.evaluation.stance import STANCE_TOLERANCES, stance_states
 from decmesh.metrics.analysis import RunAnalysis
@@ -55,8 +56,9 @@ def checkpoints(run: Trajectory) -> Checkpoints:
 
 def deviates(run: Trajectory, expected: Checkpoints) -> bool:
     """Return whether a run differs from the fault-free one in its last second."""
-    pairs, tolerances = list(zip(_states(run), expected, strict=False)), _tolerances(run.scenario)
-    return not all(_matches(*pair, tolerances) for pair in pairs[-MATCHES:])
+    states = _states(run)[: len(expected)]
+    last = slice(max(len(states) - MATCHES, 0), len(states))
+    return bool(expected) and not _matches(states[last], expected[last], _tolerances(run.scenario))
 
 
 def has_recovered(analysis: RunAnalysis, end_tick: int, expected: Checkpoints) -> bool:
@@ -76,12 +78,16 @@ def run_until_recovered(
     plant = simulation.plant
     matches, joints = 0, slice(2 * len(scenario.boards))
     tolerances = _tolerances(scenario)[joints]
-    for number in range(_first_checkpoint(scenario, end_tick, expected), len(expected)):
-        simulation.run_until(number * interval)
+    number = _first_checkpoint(scenario, end_tick, expected)
+    while number < len(expected):
+        # No recovery can be complete before the last of these checkpoints.
+        end = min(number + max(MATCHES - matches, 1), len(expected))
+        states = simulation.joint_states(range(number * interval, end * interval, interval))
         if plant.over:
             break
-        state = np.hstack([plant.body.angles_rad, plant.body.rates_rad_s])
-        matches = matches + 1 if _matches(state, expected[number][joints], tolerances) else 0
+        for state, checkpoint in zip(states, expected[number:end], strict=True):
+            matches = matches + 1 if _matches(state, checkpoint[joints], tolerances) else 0
+        number = end
         if matches == MATCHES:
             simulation.run_until(plant.tick + 1)
             if plant.over:
@@ -117,14 +123,14 @@ def _tolerances(scenario: Scenario) -> Floats:
     return joints if not scenario.has_two_legs else np.concatenate([joints, STANCE_TOLERANCES])
 
 
-def _matches(state: Floats, expected: tuple[float, ...], tolerances: Floats) -> bool:
-    return bool(np.all(np.abs(state - expected) < tolerances))
+def _matches(state: Floats, expected: ArrayLike, tolerances: Floats) -> bool:
+    return bool((np.abs(state - np.asarray(expected)) < tolerances).all())
 
 
 def _is_settled(analysis: RunAnalysis) -> bool:
     """Return whether all boards run normally, since a balanced body stands briefly without one."""
     run = analysis.trajectory
-    running = np.all(run.state[-1, run.scenario.built_in] == State.RUNNING)
+    running = np.all(run.state[-1, run.scenario.built_in] == State.RUNNING.value)
     return bool(running) and not any(
         gates.RECOVERY.counts(Reason.of(warning)) for warning in trial_warnings(analysis)
     )

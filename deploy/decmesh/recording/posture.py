@@ -14,8 +14,12 @@ def joint_positions_m(boards: Sequence[BoardSettings], orientations_rad: Floats)
 
     Coordinates are forward and up from the lowest joint. Child segments start at the upper end.
     """
+    return _ends_m(boards, _directions(orientations_rad))
+
+
+def _ends_m(boards: Sequence[BoardSettings], directions: Floats) -> Floats:
     lengths_m = np.array([board.link.length_m for board in boards])
-    steps_m = lengths_m[:, None] * _directions(orientations_rad)
+    steps_m = lengths_m[:, None] * directions
     ends_m = structure_of(boards).in_space([steps_m[:, segment] for segment in range(len(boards))])
     return np.stack([np.zeros_like(ends_m[0]), *ends_m], axis=1)
 
@@ -26,14 +30,15 @@ def com_m(boards: Sequence[BoardSettings], orientations_rad: Floats, joint: int 
     carried = structure.carried(joint)
     masses_kg = np.array([boards[segment].link.mass_kg for segment in carried])
     coms_m = np.array([boards[segment].link.com_m for segment in carried])
-    ends_m = joint_positions_m(boards, orientations_rad)
+    directions = _directions(orientations_rad)
+    ends_m = _ends_m(boards, directions)
     lower_m = ends_m[:, [structure.parents[segment] + 1 for segment in carried]]
     if joint:
         lower_m = lower_m - lower_m[:, :1]
-    centres_m = lower_m + coms_m[:, None] * _directions(orientations_rad[:, carried])
+    centres_m = lower_m + coms_m[:, None] * directions[:, carried]
     ahead_m = np.array([boards[segment].link.com_forward_m for segment in carried])
     if ahead_m.any():
-        across = _directions(orientations_rad[:, carried])[..., ::-1] * [1.0, -1.0]
+        across = directions[:, carried][..., ::-1] * [1.0, -1.0]
         centres_m = centres_m + ahead_m[:, None] * across
     centre: Floats = (masses_kg[:, None] * centres_m).sum(axis=1) / masses_kg.sum()
     return centre

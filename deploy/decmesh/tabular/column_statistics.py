@@ -1,12 +1,15 @@
 """Statistics of columns, read block by block so that mapped columns never become resident."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from decmesh.tabular.columns import Flags, Floats, blocks
+
+SEQUENTIAL_TERMS_MAX = 3
+"""NumPy adds a longer row of complex numbers pairwise, which rounds differently."""
 
 
 def parts(*columns: NDArray[Any]) -> Iterator[NDArray[Any]]:
@@ -17,6 +20,13 @@ def parts(*columns: NDArray[Any]) -> Iterator[NDArray[Any]]:
 def integer_sum(column: NDArray[Any]) -> int:
     """Sum a column of integers or flags."""
     return sum(int(part.sum()) for part in parts(column))
+
+
+def row_sums(columns: Sequence[NDArray[Any]]) -> NDArray[Any]:
+    """Add columns in memory, bit-identical to `sum(axis=1)`, which is slow on a narrow table."""
+    if len(columns) <= SEQUENTIAL_TERMS_MAX:
+        return np.asarray(sum(columns))
+    return np.asarray(np.stack(columns, axis=1).sum(axis=1))
 
 
 def matching_rows(column: NDArray[Any], matches: Callable[[NDArray[Any]], Flags]) -> range:
@@ -33,8 +43,9 @@ def matching_spans(column: NDArray[Any], value: int) -> list[tuple[int, int]]:
     """Return the first row and the end of each stretch in which a column has `value`."""
     edges: list[int] = []
     for block in blocks(len(column)):
-        changes = np.diff(column[block] == value, prepend=bool(len(edges) % 2))
-        edges += (block.start + np.flatnonzero(changes)).tolist()
+        matches, is_open = column[block] == value, bool(len(edges) % 2)
+        if is_open or matches.any():
+            edges += (block.start + np.flatnonzero(np.diff(matches, prepend=is_open))).tolist()
     return list(zip(edges[::2], [*edges[1::2], len(column)], strict=False))
 
 
