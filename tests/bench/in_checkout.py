@@ -213,7 +213,54 @@ def _stress_sample(name: str, engine: str, count: str) -> dict[str, float]:
     return {"cpu_s": cpu_s, "outcomes_crc": zlib.crc32(repr(compared).encode())}
 
 
+def trial_outcome(stored: dict[str, Any]) -> list[Any]:
+    """Return the values that release 0.7.0 stores for a trial with faults and its longer runs."""
+    fields = "ending reasons requirements elections failed_elections deviates recovered"
+    numbers = "load onset_tick moves_from_tick holders_move_from_tick sway_rank"
+    own = [*map(stored.get, fields.split()), *map(stored.get("numbers", {}).get, numbers.split())]
+    return own + (trial_outcome(stored["longer"]) if "longer" in stored else [])
+
+
+def _claim_trials(name: str, count: str, *settings: str) -> dict[str, float]:
+    """Measure seeded outages as trials of a claim, from plan to outcome, in this process."""
+    faults, runner, subjects = (
+        import_module(f"decmesh.tolerance.{module}")
+        for module in ("plans.faults", "trials.runner", "plans.subject")
+    )
+    allocator, msgspec = import_module("decmesh.launch.allocator"), import_module("msgspec")
+    allocator.retain_freed_memory()
+    source = import_module("decmesh.scenario.reading").read_scenario(name)
+    import_module("decmesh.scenario.load").resolved(source, settings)  # It edits the tables.
+    subject, random, stored = subjects.Subject(source, 0.02), Random(1), []
+    subject.lengths = subject.lengths._replace(is_claim=True)
+
+    def run(trials: Any, on_result: Any) -> None:
+        for trial in trials:
+            allocator.free_finished_runs()
+            trial.key()
+            on_result(trial, result := trial.evaluate())
+            stored.append(msgspec.json.encode(result))
+
+    plan_runner = runner.PlanRunner(subject, SimpleNamespace(run=run, complete=True), (), int)
+    times = subject.start_times(plan_runner.run_fault_free().motion)
+    plan_runner.late_fall()  # A test makes its fault-free runs only once, so they are not timed.
+    targets = faults.outage_targets(subject.scenario)
+    further = faults.further_targets(subject.scenario, subject.longest_ticks)
+    targets += [target for target in further if target.kind == "motor-off"]
+    plans = []
+    for target in random.choices(targets, k=int(count)):
+        span = times.quantile(random.random()), random.randint(1, subject.longest_ticks)
+        plans.append(faults.Plan((faults.Fault(target, *span, *target.sensor_faults[:1]),)))
+    gc.freeze()  # As in a worker.
+    started_s = time.process_time()
+    plan_runner.run(list(filter(subject.permits, plans)))
+    cpu_s = time.process_time() - started_s
+    outcomes = [trial_outcome(json.loads(each)) for each in stored]
+    return {"cpu_s": cpu_s, "outcomes_crc": zlib.crc32(repr(outcomes).encode())}
+
+
 JOBS = {
+    "claim-trials": _claim_trials,
     "stress-sample": _stress_sample,
     "study": _study,
     "passing-test": _passing_test,
