@@ -6,8 +6,11 @@ from decmesh.tolerance.execution import Execution
 from decmesh.tolerance.plans.fault_tables import describe_plan
 from decmesh.tolerance.plans.faults import seconds
 from decmesh.tolerance.searches.claim_search import ClaimTest
-from decmesh.tolerance.searches.results import ClaimResult
+from decmesh.tolerance.searches.margins import Margins
+from decmesh.tolerance.searches.results import ClaimResult, ClosestRun
 from decmesh.tolerance.trials.budget import Budget
+from decmesh.tolerance.trials.loads import SOLE, STANCE
+from protocol.robot.scenario import Scenario
 
 
 class ClaimVerdicts:
@@ -17,20 +20,37 @@ class ClaimVerdicts:
         self,
         budget: Budget,
         execution: Execution,
-        tick_s: float,
+        scenario: Scenario,
         on_claim: Callable[[ClaimResult], object],
         late_failure: Callable[[], object],
     ) -> None:
         self._late_failure = late_failure
         self._budget, self._execution = budget, execution
-        self._tick_s, self._on_claim = tick_s, on_claim
+        self._tick_s, self._on_claim = scenario.run.tick_s, on_claim
+        self._has_two_legs = scenario.has_two_legs
+        self._confirmed: dict[ClaimTest, ClaimResult] = {}
         self._results: dict[ClaimTest, ClaimResult] = {}
+
+    def is_decided(self, test: ClaimTest) -> bool:
+        """Return whether the result of a claim has been reported."""
+        return test in self._results
 
     def decide(self, test: ClaimTest) -> ClaimResult:
         """Return the result of a claim that gets no more runs."""
         if test not in self._results:
-            execution = self._execution
-            result = self._with_coverage(execution.findings.claim(test, self._budget), test)
+            result = self.confirm(test)
+            if result.status == "holds":  # It can have had further runs since.
+                followed_s, result = result.followed_s, self._of_runs(test)
+                if not test.failures:
+                    result = result._replace(followed_s=followed_s, closest=self._closest(test))
+            self._results[test] = result
+            self._on_claim(result)
+        return self._results[test]
+
+    def confirm(self, test: ClaimTest) -> ClaimResult:
+        """Return the result of the runs so far. If it holds, only a failing run can change that."""
+        if test not in self._confirmed:
+            execution, result = self._execution, self._of_runs(test)
             with execution.until_stopped():
                 # A later failure of the scenario itself would hide one that an added fault causes.
                 if result.status == "holds" and self._late_failure() is not None:
@@ -39,9 +59,26 @@ class ClaimVerdicts:
                     result = self._with_extension(result, test)
             if execution.is_stopped and result.finding is None:
                 result = result._replace(status="unconfirmed", complete=False)
-            self._results[test] = result
-            self._on_claim(result)
-        return self._results[test]
+            self._confirmed[test] = result
+        return self._confirmed[test]
+
+    def _of_runs(self, test: ClaimTest) -> ClaimResult:
+        return self._with_coverage(self._execution.findings.claim(test, self._budget), test)
+
+    def _closest(self, test: ClaimTest) -> ClosestRun | None:
+        outcomes = {p: self._budget.outcomes[p] for p in test.plans if p not in test.rested}
+        margins = Margins(outcomes, self._execution.runner.baseline)
+        if (closest := margins.closest()) is None:
+            return None
+        plan, load = closest
+        is_stance = load.name == SOLE and self._has_two_legs
+        return ClosestRun(
+            faults=describe_plan(plan, self._tick_s),
+            limit=STANCE if is_stance else load.name,
+            value=load.value,
+            share=load.share,
+            varies=bool(margins.varying),
+        )
 
     def _with_extension(self, result: ClaimResult, test: ClaimTest) -> ClaimResult:
         """Extend trials until one fails, if all have passed. Raises `StoppedError`."""

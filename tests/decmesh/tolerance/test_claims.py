@@ -12,9 +12,10 @@ from decmesh.tolerance.plans.faults import Fault, Impairment, Plan, Target
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.claim_search import (
     ClaimTest,
+    confirm_claims,
     refute_claims,
     runs_to_confirm,
-    search_claims,
+    sample_claims,
 )
 from decmesh.tolerance.searches.claim_spaces import claim_space
 from decmesh.tolerance.searches.untested import untested_faults
@@ -35,7 +36,8 @@ def judged(subject, model, *texts, runs=None):
     tests = [ClaimTest(c, claim_space(c, subject)) for c in map(parse_claim, texts)]
     budget, times = Budget(runs or runs_to_confirm(tests), subject.permits), subject.start_times(())
     requested = run_on(refute_claims(tests, budget, times), model)
-    requested += run_on(search_claims(tests, budget, times, 0, spend_all=True), model)
+    requested += run_on(confirm_claims(tests, budget), model)
+    requested += run_on(sample_claims(tests, budget, times, 0), model)
     return [test.status for test in tests], requested
 
 

@@ -1,4 +1,4 @@
-"""The test of claims: a first pass over all, the runs that confirm each, then random runs.
+"""The test of claims: a first pass, the runs that confirm each, a climb, then random runs.
 
 A claim holds only if all its required runs were possible, fitted the budget and passed, none of
 them only in exact rest. The first failure decides a claim, which then gets no more runs. If the
@@ -10,17 +10,23 @@ from itertools import islice, zip_longest
 from random import Random
 
 from decmesh.tolerance.plans.claims import Claim
-from decmesh.tolerance.plans.faults import Plan
+from decmesh.tolerance.plans.faults import Plan, Target
 from decmesh.tolerance.plans.start_times import StartTimes
-from decmesh.tolerance.searches.claim_spaces import ClaimSpace
+from decmesh.tolerance.searches.claim_spaces import ClaimSpace, TimedSpace
+from decmesh.tolerance.searches.climb import BATCH, next_batch
 from decmesh.tolerance.searches.first_pass import first_plans
+from decmesh.tolerance.searches.margins import Margins
 from decmesh.tolerance.searches.results import ClaimStatus
 from decmesh.tolerance.trials.budget import Budget, Search
+from decmesh.tolerance.trials.trial import TrialResult
 
 FIRST_BATCH, BATCH_MAX = 8, 64
 """Batches grow, so that a claim that is far from true costs few runs."""
 DRAWS_MAX = 2000
 """Draws per batch, after which a claim counts as tested exhaustively."""
+CLIMB_BATCHES = 8
+CLIMB_RUNS = CLIMB_BATCHES * BATCH
+"""The runs per target after the required ones."""
 
 
 class ClaimTest:
@@ -57,6 +63,35 @@ class ClaimTest:
             while not self.failures and (batch := list(islice(remaining, size))):
                 yield from _run({self: batch}, budget)
                 size = min(2 * size, BATCH_MAX)
+
+    def climb(self, budget: Budget, fault_free: TrialResult) -> Search[None]:
+        """Climb at the limit, up to the first failure. Raises `BudgetSpentError`."""
+        for _ in range(CLIMB_BATCHES):
+            if self.failures or not (batches := self._climbing_batches(budget, fault_free)):
+                return
+            # The targets take turns, so that they share the end of a budget.
+            plans = [plan for turn in zip_longest(*batches) for plan in turn if plan]
+            yield from _run({self: plans}, budget)
+
+    def runs_to_climb(self, budget: Budget, fault_free: TrialResult) -> int:
+        """Return the most runs that `climb` needs; 0 unless the claim holds so far."""
+        if self.status != "holds":
+            return 0
+        return CLIMB_RUNS * len(self._climbing_batches(budget, fault_free))
+
+    def _climbing_batches(self, budget: Budget, fault_free: TrialResult) -> list[list[Plan]]:
+        """Return the next batch of each target that has one. A random fault has no start."""
+        if not isinstance(space := self.space, TimedSpace):
+            return []
+        by_target: dict[Target, dict[Plan, TrialResult]] = {target: {} for target in space.targets}
+        for plan in self.plans:
+            by_target[plan.faults[0].target][plan] = budget.outcomes[plan]
+        batches = []
+        for outcomes in by_target.values():
+            tested = list(filter(space.is_at_limit, outcomes))
+            margins = Margins(outcomes, fault_free)
+            batches.append(next_batch(tested, margins, space.subject.ticks, budget.permits))
+        return list(filter(None, batches))
 
     def first_rounds(self, times: StartTimes) -> list[list[Plan]]:
         """Return the batches of the first pass, each with at most one plan per target."""
@@ -106,6 +141,12 @@ def runs_to_confirm(tests: Iterable[ClaimTest]) -> int:
     return len({plan for test in tests for plan in test.required})
 
 
+def default_runs(tests: list[ClaimTest]) -> int:
+    """Return the number of runs that confirm all claims and suffice for their climbs."""
+    targets = sum(len(test.space.targets) for test in tests if isinstance(test.space, TimedSpace))
+    return runs_to_confirm(tests) + CLIMB_RUNS * targets
+
+
 def _cheapest_first(tests: list[ClaimTest]) -> list[ClaimTest]:
     return sorted(tests, key=lambda test: len(test.required))
 
@@ -128,25 +169,26 @@ def refute_claims(
                     on_decided(test)
 
 
-def search_claims(
+def confirm_claims(
     tests: list[ClaimTest],
     budget: Budget,
-    times: StartTimes,
-    seed: int,
-    *,
-    spend_all: bool,
-    on_decided: Callable[[ClaimTest], object] = lambda _test: None,
+    on_tested: Callable[[ClaimTest], object] = lambda _test: None,
 ) -> Search[None]:
     """Test open claims, the cheapest first, so that a small budget confirms as many as it can.
 
-    `on_decided` receives a claim that gets no more runs while the search may go on.
+    `on_tested` receives each claim after its last required run.
     """
     for test in [test for test in _cheapest_first(tests) if not test.failures]:
         yield from test.confirm(budget)
-        if test.failures or not spend_all:
-            on_decided(test)
+        on_tested(test)
+
+
+def sample_claims(
+    tests: list[ClaimTest], budget: Budget, times: StartTimes, seed: int
+) -> Search[None]:
+    """Spend the rest of the budget on random faults within the claims that have not failed."""
     random = Random(seed)  # noqa: S311 - seeded search
-    remaining = list(tests) if spend_all else []
+    remaining = list(tests)
     with budget.until():
         while budget.left and (remaining := [test for test in remaining if not test.failures]):
             size = min(max(budget.left // len(remaining), 1), BATCH_MAX)

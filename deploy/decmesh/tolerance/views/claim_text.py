@@ -1,8 +1,11 @@
 """The results of claims in words, shared by the terminal, the page and the JUnit file."""
 
+from math import floor
+
 from decmesh.tolerance.plans.claims import HEALING_S, KINDS, Unit
 from decmesh.tolerance.searches.loss import CONFIDENCE, FAILURE_PROBABILITY
 from decmesh.tolerance.searches.results import ClaimResult, StressResult
+from decmesh.tolerance.trials.loads import SOLE, STANCE
 from decmesh.tolerance.views.result_text import duration, failure_kinds, percent
 from protocol.counts import counted
 
@@ -16,6 +19,7 @@ SYMBOLS: dict[Unit, str] = {
     "speed": "m/s",
     "force": "N",
 }
+LIMIT_NAMES = {SOLE: "the sole", STANCE: "a limit of the feet"}
 
 
 def claim_result(claim: ClaimResult) -> str:
@@ -45,6 +49,21 @@ def claim_result(claim: ClaimResult) -> str:
     else:
         text += _coverage(claim)
     return text
+
+
+def closest_lines(claim: ClaimResult) -> list[str]:
+    """Return the line on the closest run of a claim that holds, and none for other claims."""
+    if claim.status != "holds":
+        return []
+    if (run := claim.closest) is None:
+        return ["closest: unknown; with the allowed warnings, no limit has a margin"]
+    if run.share is None:
+        usage = f"reached {run.value:g} for {run.limit}"
+    else:  # Rounded down, so that 100 % means that the limit was reached.
+        name = LIMIT_NAMES.get(run.limit, f"the limit {run.limit}")
+        usage = f"used {floor(round(100 * run.share, 6))} % of {name}"
+    constant = "" if run.varies else "; no margin depended on the fault"
+    return [f"closest: {'; '.join(run.faults)} {usage}{constant}"]
 
 
 def _coverage(claim: ClaimResult) -> str:
