@@ -28,11 +28,13 @@ WARM_UP = ["run.duration_s=0.2"]
 SAMPLED_CLAIMS = """
 import runpy
 from decmesh.tolerance.{package}claim_spaces import TimedSpace
+import decmesh.tolerance.{package}claim_search as search
+search.CLIMB_BATCHES = 0
 required = TimedSpace.required
 TimedSpace.required = lambda space: required(space)[::{stride}]
 runpy.run_module("decmesh", run_name="__main__")
 """
-"""The command line, with a sample of the runs of each claim. Their order is random."""
+"""The command line, with a sample of each claim's required runs, whose order is random."""
 
 
 def measure_in(
