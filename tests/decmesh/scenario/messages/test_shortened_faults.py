@@ -1,15 +1,17 @@
 """The note on faults whose start waits in the command queue."""
 
+import warnings
 from random import Random
 
 import pytest
 
 import decmesh
+from decmesh.scenario.execution_order import execution_order
 from decmesh.scenario.messages import shortened_faults
 from decmesh.scenario.prepare import Draft, prepare
 from decmesh.scenario.reading import available, read_scenario
 from decmesh.scenario.uses import CHECK, STUDY
-from protocol.robot.events import LinkChange, Plug, Unplug
+from protocol.robot.events import Admission, LinkChange, Plug, Scheduled, Unplug
 
 PUSH = {"at_s": 0.01, "do": "push", "segment": "trunk", "force_n": 1.0, "duration_s": 0.01}
 CUT = {"at_s": 0.01, "do": "cut", "link": "ankle-knee", "duration_s": 0.02}
@@ -49,6 +51,7 @@ def test_a_series_gets_one_note():
         [CUT, UNPLUG],
         [PUSH, CUT | {"link": "knee"}],
         [PUSH, UNPLUG | {"joint": "all"}],
+        [PUSH, CUT | {"link": "knee", "every_s": 0.05, "count": 2}, UNPLUG | {"joint": "leader"}],
         [PUSH, CUT, {"at_s": 0.02, "do": "heal"}],
         [PUSH, CUT | {"duration_s": 1.0}],
     ],
@@ -106,5 +109,34 @@ def test_the_faults_are_those_that_the_recording_shows_too_short(seed):
         if each["do"] != "push"
     }
     short = {part: span for part, span in ticks.items() if span[1] - span[0] < stated[part]}
-    found = shortened_faults.shortened_faults(trajectory.scenario)
-    assert {part_of(start.command): [start.tick, end.tick] for start, end in found} == short
+    found = shortened_faults.shortened_faults(trajectory.scenario, events)
+    assert {part_of(start.command): [start.tick, end.tick] for start, end, _ in found} == short
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(20))
+def test_the_predicted_ticks_of_groups_and_start_ups_are_those_of_the_recording(seed):
+    random = Random(seed)
+    group = random.choice([UNPLUG | {"joint": "all"}, CUT | {"link": "knee"}])
+    keys = {
+        "run.duration_s": 0.2,
+        "event": [group | {"at_s": 0.005, "duration_s": 0.004}, *random_events(random)],
+        "board.*.clock.start_up_ms": 1 + seed % 3,
+        "board.hip.clock.start_up_jitter_ms": seed % 4,
+    }
+    with warnings.catch_warnings(action="ignore"):
+        run = decmesh.run("paper", set=keys).ticks
+    predicted = list(execution_order(run.scenario))
+    commands = [entry for entry in run.events if isinstance(entry[1], Scheduled)]
+    assert [(each.tick, each.command) for each in predicted] == commands
+    admitted = [(tick, each.board) for tick, each in run.events if isinstance(each, Admission)]
+    assert [
+        (each.tick, each.admitted) for each in predicted if each.admitted is not None
+    ] == admitted[3:]
+
+
+def test_a_group_gets_the_note_if_start_ups_shorten_a_fault():
+    written = read_scenario("paper")
+    written.tree["event"] = [UNPLUG | {"joint": "all"}, CUT | {"at_s": 0.033, "duration_s": 0.005}]
+    (note,) = notes(prepare(Draft(written), ["board.*.clock.start_up_ms=1"], CHECK))
+    assert "3 ms instead of 5 ms" in note
