@@ -27,6 +27,7 @@ from typing import Any, NamedTuple
 from module_agent.custom import calls
 from module_agent.custom.user_code import is_installed
 from protocol.process.streams import one_line
+from protocol.process.suspension import is_suspended
 
 TIMEOUT_S = 60.0
 REPEAT_TIMEOUT_S = 2.0
@@ -104,7 +105,7 @@ class CallWatch:
         call, step_s, self._polled_s = published.call, now_s - self._polled_s, now_s
         if not call or call != self._call:
             self._call, self._waited_s, self._examined_s = call, 0.0, 0.0
-        elif not _is_suspended(pid):
+        elif not is_suspended(pid):
             self._waited_s += min(step_s, 2.0 * POLL_S)
         limits_s = (REPEAT_TIMEOUT_S, TIMEOUT_S) if published.is_search else (TIMEOUT_S,)
         limit_s = max((each for each in limits_s if each <= self._waited_s), default=0.0)
@@ -171,14 +172,6 @@ def _custom_frame(stack: list[Frame]) -> Frame | None:
 
 def _at(frame: Frame | None) -> str:
     return f", at {frame}" if frame else ""
-
-
-def _is_suspended(pid: int) -> bool:
-    import psutil  # noqa: PLC0415 - slow to import, and needed only for a slow call
-
-    with suppress(psutil.Error):
-        return psutil.Process(pid).status() in (psutil.STATUS_STOPPED, psutil.STATUS_TRACING_STOP)
-    return False
 
 
 def _is_debugged() -> bool:

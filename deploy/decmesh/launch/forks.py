@@ -15,7 +15,6 @@ import signal
 import stat
 import struct
 import sys
-import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -50,6 +49,7 @@ from decmesh.launch.workers import (
     result_or_error,
 )
 from decmesh.work_count import redraw_bar
+from protocol.process.suspension import RunningClock
 
 Result = TypeVar("Result")
 _NUMBER = struct.Struct("<I")
@@ -119,12 +119,12 @@ def call_isolated(
 def _has_reply(
     connection: "Connection[Any, Any]", timeout_s: float, hang: Callable[[], str | None]
 ) -> bool:
-    until_s = time.monotonic() + timeout_s
+    clock = RunningClock(2.0 * call_watch.POLL_S)
     while not connection.poll(min(call_watch.POLL_S, timeout_s)):
         redraw_bar()
         if line := hang():
             print_note(line)
-        if line or time.monotonic() >= until_s:
+        if line or clock.elapsed_s() >= timeout_s:
             return False
     return True
 

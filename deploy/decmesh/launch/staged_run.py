@@ -1,12 +1,12 @@
 """One stage of a test in processes: a complete run, from the first tick to the announced last."""
 
-import time
 from collections.abc import Sequence
 from pathlib import Path
 
 from decmesh.children import POLL_S
 from decmesh.launch.processes import PLANT, LaunchWatch, Processes
 from decmesh.launch.run import on_free_ports
+from protocol.process.suspension import RunningClock
 from protocol.robot.scenario import Scenario
 
 FINISH_TIMEOUT_S = 15.0
@@ -35,10 +35,10 @@ def run_stage(
             children.by_name[PLANT].process.terminate()
             children.wait(PLANT, FINISH_TIMEOUT_S)
             raise
-        deadline_s = time.monotonic() + FINISH_TIMEOUT_S
+        clock = RunningClock()
         for joint in scenario.rig.commands.keys() & children.by_name.keys():
             while children.exit_code(joint) is None:
-                if time.monotonic() >= deadline_s:
+                if clock.elapsed_s() >= FINISH_TIMEOUT_S:
                     watch.on_line(f"stopping {joint}, whose program did not exit after the run")
                     break
                 children.read_output(POLL_S)
