@@ -8,6 +8,9 @@ import time
 
 import pytest
 
+from decmesh.metrics.injected.fault_log import FaultLog
+from decmesh.metrics.injected.obstacles import Obstacle
+from tests.recorded import read_run
 from tests.system.rig import TIMEOUT_S, alive, children_of, eventually, status_of
 
 LAUNCHER = """
@@ -29,6 +32,7 @@ def suspended(make_rig):
         rig = make_rig("unattended.how=braked", *settings)
         log = rig.folder / "plant.log"
         argv = "plant_server", "--scenario", rig.file, "--progress", "--lifeline", *option.split()
+        argv += "--spool", rig.folder / "run.spool"
         with log.open("w") as file:
             launcher = subprocess.Popen(
                 [sys.executable, "-c", LAUNCHER, *argv], stdout=file, stderr=file
@@ -46,7 +50,7 @@ def suspended(make_rig):
 @pytest.mark.parametrize("ending", [signal.SIGCONT, signal.SIGKILL])
 def test_a_hot_plug_waits_until_the_launcher_resumes_or_dies(suspended, ending):
     event = 'event=[{at_s=0.01, do="unplug", joint="hip", duration_s=0.01}]'
-    _, launcher, boards, log = suspended("--plug-within=100ms", "run.duration_s=0.05", event)
+    rig, launcher, boards, log = suspended("--plug-within=100ms", "run.duration_s=0.05", event)
     (plant,) = children_of(launcher.pid)
     eventually(lambda: "waiting for hip to be unplugged" in log.read_text())
     boards["hip"].kill()
@@ -57,6 +61,8 @@ def test_a_hot_plug_waits_until_the_launcher_resumes_or_dies(suspended, ending):
     if ending == signal.SIGCONT:
         assert "hip could not be plugged in" in log.read_text()
         assert boards["knee"].wait(TIMEOUT_S) == 0
+        lost = FaultLog(read_run(rig.folder)).lost
+        assert (Obstacle.NEVER_JOINED, "hip") in [(each.obstacle, each.joint) for each in lost]
 
 
 def test_a_blocked_board_is_evicted_only_after_the_launcher_resumes(suspended):

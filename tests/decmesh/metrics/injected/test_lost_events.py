@@ -86,6 +86,24 @@ def test_a_plug_counts_while_the_unplugged_process_is_still_exiting():
     assert messages(replace(run, events=events)) == []
 
 
+@pytest.mark.parametrize(
+    ("later", "abandoned_tick", "is_lost"),
+    [
+        ([], 100, True),
+        ([], 130, True),  # After a start-up time.
+        ([], 200, False),  # In the added time of a test.
+        ([(150, Admission(1, 2))], 100, False),
+        ([(150, Plug(1)), (150, Admission(1, 2))], 100, True),
+        ([(100, Admission(1, 2)), (120, Departure(1, "died")), (150, Plug(1))], 150, False),
+    ],
+)
+def test_an_abandoned_scheduled_plug_is_lost_unless_its_board_joins(later, abandoned_tick, is_lost):
+    run = recordings.run("paper", *settings(knee("unplug", 0.05), knee("plug", 0.1)))
+    events = [(50, Unplug(1)), (50, Departure(1, "unplugged")), (100, Plug(1)), *later]
+    lines = messages(replace(run, events=events, abandoned_plugs=((abandoned_tick, "knee"),)))
+    assert ["0.1 s" in line and "never joined" in line for line in lines] == [True] * is_lost
+
+
 def test_an_early_ending_explains_the_events_after_it():
     run = recordings.run("paper", *settings(push(0.15), push(0.16)))
     early = replace(run.rows(slice(0, 100)), events=[])
