@@ -26,8 +26,8 @@ from typing import Any, NamedTuple
 
 from module_agent.custom import calls
 from module_agent.custom.user_code import is_installed
+from plant_server.process.process_state import is_suspended
 from protocol.process.streams import one_line
-from protocol.process.suspension import is_suspended
 
 TIMEOUT_S = 60.0
 REPEAT_TIMEOUT_S = 2.0

@@ -10,7 +10,8 @@ from types import SimpleNamespace
 import pytest
 
 from decmesh.launch import forks
-from protocol.process.suspension import RunningClock, is_suspended
+from plant_server.process.process_state import is_suspended
+from protocol.process.suspension import RunningClock
 from protocol.process.timed_stream import TimedStream
 
 
