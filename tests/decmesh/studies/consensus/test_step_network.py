@@ -45,7 +45,7 @@ def test_the_template_has_the_elections_of_max_consensus(project, graph, loss, d
     assert [epoch[:3] for epoch in step.epochs] == [epoch[:3] for epoch in built_in.epochs]
     assert rows[0].latency_ms == rows[1].latency_ms
     assert rows[0].messages_per_election == rows[1].messages_per_election
-    assert rows[0].bytes_per_election == 28 * rows[0].messages_per_election
+    assert rows[0].bytes_per_election == 32 * rows[0].messages_per_election
     assert rows[0].wrong_winner == rows[1].wrong_winner == 0
 
 
