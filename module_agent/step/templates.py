@@ -46,7 +46,13 @@ STM32F405_MEMORY = {
     b"LENGTH = 1M": b"LENGTH = 128K",
 }
 """The changes to the emulator's linker script for the chip of the template `serial`."""
+CLOCK_COMMENT = (
+    "# clock.counts_from_boot = true  # The tick restarts when the board is plugged in.\n"
+)
+"""A line for each board that agrees on time. The key is off, because it can make elections
+inconclusive."""
 CLASSICAL_CAN = {
+    CLOCK_COMMENT.encode(): b"",
     b"a CAN-FD bus": b"classical CAN",
     b'kind = "can-fd"': b'kind = "can"  # At 1 Mbit/s, unless you set bit_rate.',
     b"ready_ms = 0.4": b"ready_ms = 0.2",
@@ -74,6 +80,23 @@ def write_template(name: str, folder: Path) -> None:
         for old, new in changes.items():
             content = content.replace(old, new)
         (folder / file_name).write_bytes(content)
+
+
+def with_clock_comments(name: str, scenario_text: str) -> str:
+    """Add `CLOCK_COMMENT` to each board of a scenario, if the template agrees on time."""
+    if "minimal/board.c" not in TEMPLATES[name]:
+        return scenario_text
+    head, *boards = scenario_text.split(header := "\n[[board]]\n")
+    return header.join([head, *map(_with_clock_comment, boards)])
+
+
+def _with_clock_comment(board_text: str) -> str:
+    if "counts_from_boot" in board_text:
+        return board_text
+    # TOML does not allow a dotted key beside a table of the same name.
+    if (table := "[board.clock]\n") in board_text:
+        return board_text.replace(table, table + CLOCK_COMMENT.replace("clock.", ""))
+    return CLOCK_COMMENT + board_text
 
 
 def missing_file(name: str, folder: Path) -> str | None:

@@ -1,6 +1,8 @@
 """`decmesh firmware --template`, and the robot that it writes."""
 
 import json
+import re
+import tomllib
 from fnmatch import fnmatch
 from math import radians
 
@@ -9,6 +11,7 @@ from typer.testing import CliRunner
 
 import decmesh
 from decmesh.cli.application import app
+from decmesh.cli.firmware_template import choose_template
 from decmesh.failure import FailedError
 from module_agent.step.build import SUPPORT
 from tests.decmesh.emulation import needs_emulator
@@ -70,3 +73,22 @@ def test_library_and_elf_compute_the_same_bits(project):
 
     mixed = {"board.knee.mcu.elf": built["elf"], "board.hip.mcu.core": "cortex-m7"}
     assert angles({}) == angles(mixed)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("robot", [None, "", "board.knee.clock.start_up_ms = 50"])
+@pytest.mark.parametrize("name", ["minimal", "serial", "interrupts", "network"])
+def test_a_template_that_agrees_on_time_has_the_key_as_a_comment(name, robot, tmp_path):
+    (mine := tmp_path / "mine.toml").write_text(f'extends = "paper"\n{robot or ""}')
+    folder = tmp_path / "board"
+    choose_template(name, None, None if robot is None else str(mine), folder).write(folder)
+    text = (folder / "robot.toml").read_text()
+
+    def keys(text):
+        return [
+            one.get("clock", {}).get("counts_from_boot") for one in tomllib.loads(text)["board"]
+        ]
+
+    assert keys(text) == [None] * 3
+    uncommented = re.sub(r"# (?=\S*counts_from_boot)", "", text)
+    assert keys(uncommented) == [None if name == "network" else True] * 3
