@@ -21,6 +21,8 @@ class LibrarySignals:
     def __init__(self, buffer: SignalBuffer | None) -> None:
         self.rows = bytearray()
         """The rows that await `flush`. Each has a value for every name so far."""
+        self.zero_tick = 0
+        """Rows have the firmware's tick. Adding this gives the plant's, which signals keep."""
         self._buffer = buffer
         self._row = Struct(ROW_HEAD)
         self._places: list[tuple[int, int, int]] = []
@@ -49,7 +51,7 @@ class LibrarySignals:
             for bit, field, position in places:
                 if written & bit:  # Otherwise the board's rule may have set a newer value.
                     values[position] = row[field]
-            buffer.commit(row[0])
+            buffer.commit(row[0] + self.zero_tick)
 
     def _add_names(self, buffer: SignalBuffer, row: bytes, names: bytes) -> None:
         known = len(self._places)
@@ -62,4 +64,4 @@ class LibrarySignals:
                 self._places.append((1 << index, 2 + index, buffer.positions[name]))
         finally:
             if buffer.is_written:
-                buffer.commit(tick)
+                buffer.commit(tick + self.zero_tick)
