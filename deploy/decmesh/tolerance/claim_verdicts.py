@@ -43,6 +43,8 @@ class ClaimVerdicts:
                 followed_s, result = result.followed_s, self._of_runs(test)
                 if not test.failures:
                     result = result._replace(followed_s=followed_s, closest=self._closest(test))
+            if result.status == "holds":
+                result = self._with_unjudged_elections(result, test)
             self._results[test] = result
             self._on_claim(result)
         return self._results[test]
@@ -64,6 +66,13 @@ class ClaimVerdicts:
 
     def _of_runs(self, test: ClaimTest) -> ClaimResult:
         return self._with_coverage(self._execution.findings.claim(test, self._budget), test)
+
+    def _with_unjudged_elections(self, result: ClaimResult, test: ClaimTest) -> ClaimResult:
+        for plan in test.plans:
+            if warning := self._budget.outcomes[plan].unjudged:
+                reason = f"with {'; '.join(describe_plan(plan, self._tick_s))}, {warning}"
+                return result._replace(status="unconfirmed", undecided=reason, closest=None)
+        return result
 
     def _closest(self, test: ClaimTest) -> ClosestRun | None:
         outcomes = {p: self._budget.outcomes[p] for p in test.plans if p not in test.rested}
