@@ -7,9 +7,13 @@ import numpy as np
 import pytest
 
 import decmesh
+from decmesh.cli.application import app
+from decmesh.scenario.load import load
+from decmesh.scenario.prepare import prepare
+from decmesh.scenario.uses import CHECK
 from decmesh.tolerance.plans.faults import Plan
 from decmesh.tolerance.trials.trial import Trial
-from module_agent.step.templates import write_template
+from module_agent.step.templates import TWO_LEGS, write_template
 from protocol.robot.scenario import ScenarioError
 from tests.decmesh.emulation import needs_emulator
 from tests.module_agent.step.projects import _cache, needs_compiler, project  # noqa: F401
@@ -93,3 +97,30 @@ def test_unjudged_elections_neither_fail_nor_confirm_a_trial(project):
 def test_other_boards_reject_the_key():
     with pytest.raises(ScenarioError, match=r"counts_from_boot: only a step board"):
         decmesh.run("paper", set={KEY: True})
+
+
+def test_boards_that_boot_together_need_two_rounds_per_hop(project):
+    assert run(project, [outage("all")], {"election.rounds": 4}).measures["overlap_ms"] < 100
+
+
+def test_holders_do_not_inherit_the_key_and_a_saved_run_keeps_it(tmp_path, capsys):
+    pytest.importorskip("mujoco")
+    write_template(TWO_LEGS, tmp_path)
+    keys = {"board.hip.clock.counts_from_boot": True, "run.duration_s": 0.05, "event": []}
+    result = decmesh.run(tmp_path / "robot.toml", set=keys)
+    counting = [each.joint for each in result.scenario.boards if each.clock.counts_from_boot]
+    assert counting == ["left_hip", "right_hip"]
+    result.save(tmp_path / "run")
+    app(
+        ["save", str(tmp_path / "run"), "--out", str(tmp_path / "saved.toml")],
+        standalone_mode=False,
+    )
+    assert "counts_from_boot" not in "".join(capsys.readouterr())
+    assert "not exact" not in (tmp_path / "saved.toml").read_text()
+    assert load(str(tmp_path / "saved.toml")).boards == result.scenario.boards
+
+
+@pytest.mark.parametrize("skew_ppm", [0, 50])
+def test_check_notes_that_a_skew_shifts_no_epochs(skew_ppm):
+    notes = prepare("paper", [f"board.hip.clock.skew_ppm={skew_ppm}"], CHECK).notes
+    assert any("skew_ppm" in note for note in notes) == bool(skew_ppm)

@@ -43,6 +43,7 @@ def holder_table(joint: str, nearest: dict[str, Any], tick_ms: float) -> dict[st
         if not key.startswith(("imu_", "foot_")) and key != "encoder_offset_deg"
     }
     table.get("actuator", {}).pop("armature_kg_m2", None)
+    table.get("clock", {}).pop("counts_from_boot", None)  # It belongs to the step firmware.
     limit = {key: value for key, value in nearest.get("servo", {}).items() if "limit" in key}
     return table | {
         "joint": joint,
