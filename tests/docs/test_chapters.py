@@ -41,6 +41,14 @@ def commands_in(text: str) -> list[str]:
     return [line for line in lines if re.match(r"(\.venv/bin/)?decmesh ", line)]
 
 
+def test_the_messages_that_lead_to_a_rule_are_in_the_source() -> None:
+    table = section(CHAPTERS / "reference/judging.md", "Find the rule for a message")
+    messages = re.findall(r"`([^`]+)`", "".join(re.findall(r"^\|.*", table, re.MULTILINE)))
+    source = "".join(map(text_of, (ROOT / "deploy/decmesh/metrics").rglob("*.py")))
+    assert messages
+    assert [message for message in messages if message not in source] == []
+
+
 def test_the_glossary_is_sorted() -> None:
     for page, title in (
         ("reference/glossary.md", "Glossary"),

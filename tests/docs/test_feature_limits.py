@@ -58,6 +58,10 @@ LIMITS = {
         ("left_hip_yaw", "biped", *LEG_STEP, f"board.left_hip_yaw.{key}")
         for key in (PYTHON, f"source={TEMPLATES}/two_legs/board.c")
     ],
+    "`clock.counts_from_boot`: Any board but a step board": [
+        ("counts_from_boot", "paper", "board.hip.clock.counts_from_boot=true", *board)
+        for board in ([], [f"board.hip.{PYTHON}"], [PROGRAM])
+    ],
     "Two legs: A tilting or moving floor": [
         ("moving support", name, "body.legs=2") for name in ("tilt", "translation")
     ],

@@ -11,11 +11,7 @@ from tests.module_agent.step.projects import _cache, needs_compiler  # noqa: F40
 
 pytestmark = pytest.mark.slow
 
-PRINTED = {
-    block.file: block.text
-    for page in ("your-code.md", "reference/execution.md")
-    for block in blocks(CHAPTERS / page)
-}
+PRINTED = {block.file: block.text for block in blocks(CHAPTERS / "reference/execution.md")}
 REPLUG = [{"at_s": 0.1, "do": "unplug", "joint": "hip", "duration_s": 0.02}]
 SIMPLE_PID = """
 import time

@@ -53,8 +53,8 @@ params = { command = "node agent.js" }
 """
 
 
-def guide_steps(start_text: str, *, until: str) -> list[Block]:
-    """Return the guide's steps from the first that has `start_text` to the first with `until`."""
+def guide_steps(start_text: str, *, until: str | None) -> list[Block]:
+    """Return the steps from the first with `start_text` to the first with `until`, or the end."""
     steps = [
         step
         for block in blocks(GUIDE)
@@ -62,7 +62,7 @@ def guide_steps(start_text: str, *, until: str) -> list[Block]:
     ]
     labels = [f"{step.file} {step.text}" for step in steps]
     start, end = (
-        next(number for number, label in enumerate(labels) if text in label)
+        next(number for number, label in enumerate(labels) if text in label) if text else None
         for text in (start_text, until)
     )
     return [INSTALLATION, *steps[start:end]]
@@ -80,10 +80,12 @@ def test_the_guide_opens_with_the_documented_output(tmp_path: Path) -> None:
         pytest.param("agent.js", "--template servo", id="javascript", marks=needs_node),
         pytest.param("--template servo", "deploy.boards.hip_board", id="c", marks=needs_compiler),
         pytest.param("deploy.boards.hip_board", "--template minimal", id="process"),
-        pytest.param("--template minimal", "--gdb knee", id="chip", marks=needs_emulator),
+        pytest.param("--template minimal", None, id="chip", marks=needs_emulator),
     ],
 )
-def test_the_guide_prints_the_documented_output(start: str, until: str, tmp_path: Path) -> None:
+def test_the_guide_prints_the_documented_output(
+    start: str, until: str | None, tmp_path: Path
+) -> None:
     steps = guide_steps(start, until=until)
     assert any(step.kind == "text" for step in steps)
     check(steps, run_blocks(steps, tmp_path))
