@@ -69,7 +69,8 @@ def read_requirements() -> Requirements:
         installed = metadata("decmesh")
         python, lines = installed["Requires-Python"], installed.get_all("Requires-Dist") or []
     # decmesh runs without the packages that have a marker, such as those of extras.
-    matches = [re.match(r"([\w.-]+)\s*>=\s*([\w.]+)", line) for line in lines if ";" not in line]
+    # In the metadata, an upper bound precedes the minimum.
+    matches = [re.match(r"([\w.-]+).*?>=\s*([\w.]+)", line) for line in lines if ";" not in line]
     return Requirements(
         python.removeprefix(">="), {match[1]: match[2] for match in matches if match}
     )
