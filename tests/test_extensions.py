@@ -2,6 +2,7 @@
 
 import importlib
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -10,6 +11,8 @@ import tomllib
 from pathlib import Path
 
 import pytest
+
+from deploy.site.c_extensions import adjacent_headers
 
 ROOT = Path(__file__).parent.parent
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
@@ -36,3 +39,13 @@ def test_sources_compile(extension):
     command = [*COMPILER, *options, *extension["extra-compile-args"], *extension["sources"]]
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stderr
+
+
+@pytest.mark.slow
+def test_every_included_file_is_a_dependency(extension, monkeypatch):
+    monkeypatch.chdir(ROOT)
+    sources = extension["sources"]
+    options = ["-MM", "-isystem", sysconfig.get_path("include"), *extension["extra-compile-args"]]
+    rules = subprocess.check_output([*COMPILER, *options, *sources], text=True)
+    included = set(map(os.path.normpath, re.findall(r"\S+\.[ch]\b", rules)))
+    assert included <= {*sources, *extension["depends"], *adjacent_headers(sources)}
