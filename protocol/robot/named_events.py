@@ -49,7 +49,7 @@ def fields_with_names(event: Event, scenario: Scenario) -> dict[str, Any]:
 
 
 def event_from_fields(tag: str, fields: dict[str, Any], scenario: Scenario) -> Event:
-    """Convert the result of `named` back to an event. As in JSON, NaN may be a string.
+    """Convert the result of `fields_with_names` back to an event. As in JSON, NaN may be a string.
 
     Raises `EventError`, or KeyError for a missing field.
     """

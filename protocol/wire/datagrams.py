@@ -16,7 +16,7 @@ has just answered a probe, and never abandons an attempt.
 from copy import deepcopy
 from typing import Any
 
-from protocol.wire.wiring import without_brackets
+from protocol.wire.wiring import realtime_lease_ms, without_brackets
 
 LOCATORS = {"tcp": "udp/{}?rel=1;mixed_rel=1", "tls": "quic/{}?mixed_rel=1"}
 """The replacement for each stream protocol."""
@@ -27,8 +27,8 @@ A longer lease would prolong outages: QUIC doubles the interval of its retransmi
 connection that survives an outage can stay silent for as long again. It would also keep a board
 from dialling a killed neighbour's replacement.
 """
-KEEP_ALIVES = 20
-"""Keep-alives per lease. They can be lost, and on an idle link they drive QUIC's loss detection."""
+KEEP_ALIVE_EVERY_MS = 50
+"""Keep-alives can be lost, and on an idle link they drive QUIC's loss detection."""
 HANDSHAKE_MS = 4000
 """QUIC retransmits its first packet after 1 s and again after 3 s."""
 QUEUED_HANDSHAKE_MS = 120_000
@@ -52,10 +52,11 @@ def with_datagrams(session: dict[str, Any], *, keeps_stream: bool) -> dict[str, 
     unicast["lowlatency"] = False  # That mode has one link per peer and no datagrams.
     unicast["open_timeout"] = unicast["accept_timeout"] = HANDSHAKE_MS
     link["protocols"] = [*link["protocols"], "quic" if "tls" in link else "udp"]
-    link["tx"] |= {"lease": LEASE_MS, "keep_alive": KEEP_ALIVES}
+    lease_ms = realtime_lease_ms(LEASE_MS)
+    link["tx"] |= {"lease": lease_ms, "keep_alive": lease_ms // KEEP_ALIVE_EVERY_MS}
     link["tx"]["queue"] = {
         "size": {"data": QUEUED_FRAMES},
-        "congestion_control": {"block": {"wait_before_close": 1000 * LEASE_MS}},
+        "congestion_control": {"block": {"wait_before_close": 1000 * lease_ms}},
     }
     return config
 

@@ -65,6 +65,7 @@ def test_boards_reconnect_to_a_new_knee_and_are_bit_identical(source, boards, pr
     assert (code, facts["identical"]) == (ExitCode.OK, True), facts
 
 
+@pytest.mark.usefixtures("_long_lease")
 def test_realtime_statistics_come_from_its_traces(program, tmp_path):
     settings = ["run.duration_s=2", "run.mode=realtime", "realtime.rate_hz=200", security(program)]
     run(tmp_path / "run", "paper", commands(program, 0, 1, 2), *settings, *IMMOVABLE)

@@ -78,6 +78,7 @@ def test_a_lossy_robot_starts_takes_commands_reports_an_outage_and_replays(tmp_p
     )
 
 
+@pytest.mark.usefixtures("_long_lease")
 def test_processes_started_by_hand_complete_a_run(make_rig):
     robot = make_rig(*SETTINGS, "run.duration_s=0.5")
     boards = [robot.board(joint) for joint in reversed(robot.scenario.joints)]
@@ -85,6 +86,7 @@ def test_processes_started_by_hand_complete_a_run(make_rig):
     assert [process.wait(TIMEOUT_S) for process in processes] == [0, 0, 0, 0]
 
 
+@pytest.mark.usefixtures("_long_lease")
 def test_the_launchers_report_of_an_exit_is_a_death_without_waiting_for_the_lease(make_rig):
     """The board is left running, so that its lease does not expire."""
     robot = make_rig(*SETTINGS, "run.duration_s=600")

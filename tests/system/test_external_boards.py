@@ -73,6 +73,7 @@ def test_external_boards_on_two_legs_match_the_built_in_ones(tmp_path):
     assert summary["state_sha256"] == twin_digest(*settings, source="biped")
 
 
+@pytest.mark.usefixtures("_long_lease")
 def test_external_board_in_realtime_replays_from_its_recorded_output(tmp_path: Path) -> None:
     folder = tmp_path / "run"
     run(folder, "paper", {2: BUILT_IN}, "run.duration_s=0.5", "run.mode=realtime", *IMMOVABLE)
@@ -93,6 +94,7 @@ def test_program_output_is_prefixed_with_its_joint(tmp_path: Path) -> None:
     assert "ankle ended with code 3" in result.stderr
 
 
+@pytest.mark.usefixtures("_long_lease")
 def test_a_board_without_traces_gets_no_realtime_statistics(tmp_path):
     run(
         tmp_path / "run",

@@ -68,6 +68,7 @@ def test_a_board_without_the_mode_gets_one_note_that_the_report_repeats(tmp_path
     assert NOTE in (folder / "report.html").read_text(encoding="utf-8")
 
 
+@pytest.mark.usefixtures("_long_lease")
 def test_in_realtime_the_note_is_recorded_and_replays(tmp_path):
     folder = tmp_path / "run"
     output = run(

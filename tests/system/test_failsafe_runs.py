@@ -106,6 +106,7 @@ def test_in_realtime_the_faults_are_handled_and_replay(settings, host):
 
 
 @pytest.mark.processes
+@pytest.mark.usefixtures("_long_lease")
 def test_realtime_processes_replay(tmp_path):
     """The states depend on the host's speed, so only the declaration is checked."""
     settings = {"failsafe.mode": "fail-operational", "run.mode": "realtime", "run.duration_s": 0.3}

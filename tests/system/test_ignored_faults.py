@@ -44,6 +44,7 @@ def test_a_loss_that_first_meets_a_frame_in_the_follow_up_is_found(tmp_path):
     assert "first at 0." not in own.message
 
 
+@pytest.mark.usefixtures("_long_lease")
 def test_realtime_gets_a_note_and_no_warning(tmp_path):
     settings = "run.duration_s=0.5", "run.mode=realtime", "link.loss=0.1", *IMMOVABLE
     assert "must inject" in run(tmp_path / "run", "paper", {"hip": BUILT_IN}, *settings)

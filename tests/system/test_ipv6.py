@@ -14,6 +14,7 @@ pytestmark = pytest.mark.skipif(address_problem("::1") is not None, reason="ther
 @pytest.mark.parametrize(
     ("transport", "security"), [("datagram", "secret"), ("datagram", "mtls"), ("stream", "mtls")]
 )
+@pytest.mark.usefixtures("_long_lease")
 def test_a_run_completes(transport, security, tmp_path):
     settings = [
         *(SETTINGS if transport == "datagram" else ()),

@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
@@ -55,6 +57,7 @@ def test_a_module_started_by_hand_joins_and_replays(make_rig, tmp_path):
     assert decmesh("replay", str(spool)).returncode == 0
 
 
+@pytest.mark.usefixtures("_long_lease")
 def test_realtime_plugs_that_are_faster_than_a_process_keep_their_order(tmp_path):
     mast = '{controls="joint-angle",link={name="mast",mass_kg=2.0,length_m=0.4,com_m=0.3}}'
     events = (

@@ -42,6 +42,7 @@ def test_a_timed_unplug_moves_as_in_the_twin(tmp_path):
     assert run.state_sha256 == twin_digest(*settings, source="hotplug")
 
 
+@pytest.mark.usefixtures("_long_lease")
 def test_in_realtime_a_plug_waits_for_the_previous_process_to_end(tmp_path):
     settings = "run.mode=realtime", "realtime.rate_hz=100", "board.*.link.inertia_kg_m2=1e5"
     run = Launched(tmp_path / "run", *(word for setting in settings for word in ("--set", setting)))

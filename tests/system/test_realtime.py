@@ -1,14 +1,16 @@
-"""Tests of realtime runs that hold on any machine, however slow or busy.
+"""Tests of realtime runs with real processes.
 
 They assert nothing about performance, because a loaded machine may miss every deadline; the
 statistics must still be consistent. The segments are so heavy that they barely move under any
-torque, so no run ends early in a fall.
+torque, so no run ends early in a fall. Tests that are not about eviction use a long lease, because
+a stall of the host would otherwise evict a board.
 """
 
 import json
 import multiprocessing
 import os
 import signal
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from itertools import pairwise
@@ -21,12 +23,23 @@ from plant_server.session.pace import SLIP_S
 from plant_server.spool.spool import PLANT, read_spool
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import Departure
+from protocol.wire.datagrams import LEASE_MS
 from protocol.wire.trace import TickTrace
+from protocol.wire.wiring import LEASE_REALTIME_MS
 from tests.commands import decmesh
 from tests.decmesh.emulation import needs_mujoco
 from tests.recorded import loop_iterations, read_run, read_spool_of, replay
 from tests.system.lan import IMMOVABLE
-from tests.system.rig import TIMEOUT_S, Launched, Rig, eventually, output_of, twin_digest
+from tests.system.rig import (
+    TIMEOUT_S,
+    Launched,
+    Rig,
+    eventually,
+    has_started,
+    output_of,
+    status_of,
+    twin_digest,
+)
 
 SLOW = ["run.mode=realtime", "realtime.rate_hz=100", *IMMOVABLE]
 
@@ -77,6 +90,7 @@ def check_statistics(folder: Path, joints: tuple[str, ...] = ("ankle", "knee", "
 @pytest.mark.parametrize(
     ("missed", "busy"), [pytest.param("skip", 0, marks=pytest.mark.core), ("catch-up", 2)]
 )
+@pytest.mark.usefixtures("_long_lease")
 def test_statistics_are_consistent_and_the_run_replays(
     tmp_path: Path, missed: str, busy: int
 ) -> None:
@@ -95,6 +109,7 @@ def test_statistics_are_consistent_and_the_run_replays(
     assert replayed.stdout.startswith("identical: 2000 ticks, "), replayed.stdout
 
 
+@pytest.mark.usefixtures("_long_lease")
 def test_realtime_option_works_with_different_board_rates(tmp_path: Path) -> None:
     rates = ["board.0.rate_hz=50", "board.1.rate_hz=100", "board.2.rate_hz=200"]
     settings = [
@@ -116,6 +131,7 @@ def test_realtime_option_works_with_different_board_rates(tmp_path: Path) -> Non
 
 
 @needs_mujoco
+@pytest.mark.usefixtures("_long_lease")
 def test_two_legs_run_with_a_cut_and_replay(tmp_path: Path) -> None:
     """The boards in C are compared with the Python firmware, at unequal rates."""
     cut = "event=[{at_s=0.2, do='cut', link='left_ankle-left_knee', duration_s=0.5}]"
@@ -131,6 +147,7 @@ def test_two_legs_run_with_a_cut_and_replay(tmp_path: Path) -> None:
     assert replay_result.torques > 0
 
 
+@pytest.mark.usefixtures("_long_lease")
 def test_slow_host_reports_its_slip_and_finishes(tmp_path: Path) -> None:
     """With a damper and 1,000 substeps, a tick takes longer than 1 ms to integrate."""
     damper = "board.0.passive.damping_nm_s_rad=0.1"
@@ -144,6 +161,7 @@ def test_slow_host_reports_its_slip_and_finishes(tmp_path: Path) -> None:
     assert summary["realtime"]["slipped_s"] > 0.1
 
 
+@pytest.mark.usefixtures("_long_lease")
 def test_processes_can_be_started_in_any_order(
     make_rig: Callable[..., Rig], tmp_path: Path
 ) -> None:
@@ -159,11 +177,38 @@ def test_processes_can_be_started_in_any_order(
     assert replay(spool).differences == ()
 
 
+@pytest.mark.usefixtures("_long_lease")
+@pytest.mark.parametrize(
+    ("transport", "usual_lease_ms"), [("stream", LEASE_REALTIME_MS), ("datagram", LEASE_MS)]
+)
+def test_a_stall_evicts_no_board_with_the_long_lease(
+    make_rig: Callable[..., Rig], tmp_path: Path, transport: str, usual_lease_ms: int
+) -> None:
+    rig = make_rig(*SLOW, "run.duration_s=600", f"rig.transport={transport}")
+    file = tmp_path / "run.spool"
+    plant = rig.plant("--progress", "--spool", str(file))
+    _ankle, knee, _hip = (rig.board(joint) for joint in rig.scenario.joints)
+    eventually(lambda: has_started(plant))
+    knee.send_signal(signal.SIGSTOP)
+    time.sleep(1.5e-3 * usual_lease_ms)
+    knee.send_signal(signal.SIGCONT)
+    resumed = status_of(rig.address)["tick"]
+    eventually(lambda: status_of(rig.address)["tick"] > resumed + 100)
+    plant.send_signal(signal.SIGINT)
+    plant.wait(TIMEOUT_S)
+    spool = read_spool(file)
+    assert len(spool.ticks) > resumed
+    events = [event for record in spool.ticks for event in record.events]
+    assert not [event for event in events if isinstance(event, Departure)]
+    assert replay(spool).differences == ()
+
+
 def due_times_us(iterations: list[TickTrace]) -> dict[int, int]:
     """Return the time at which each slot was due, on the board's own clock."""
     return {iteration.slot: iteration.woke_us - iteration.late_us for iteration in iterations}
 
 
+@pytest.mark.usefixtures("_long_lease")
 def test_clock_skew_changes_the_loop_period(tmp_path: Path) -> None:
     """Both loops keep the nominal period on their own clocks, which run 2 % apart."""
     folder = tmp_path / "run"

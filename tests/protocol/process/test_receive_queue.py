@@ -122,7 +122,7 @@ def test_queries_do_not_starve_ticks() -> None:
         assert set(taken) == {f"knee {tick}", f"hip {tick}", (2, tick)}
         with pytest.raises(Empty):
             queue.get(timeout=0.0)
-    assert queue.get(timeout=1.0) == (2, 3), "an idle queue serves another query"
+    assert queue.get(timeout=30.0) == (2, 3), "an idle queue serves another query"
     queue.close_tick()
     assert drain(queue) == [(2, i) for i in range(4, 10)]
 

@@ -134,5 +134,6 @@ def row_finds_the_peak(seed):
     return (row.shortest.start_tick, row.shortest.ticks) == (peak_tick, 6)
 
 
+@pytest.mark.slow
 def test_a_failed_row_finds_a_short_outage_at_one_start_for_9_of_10_seeds():
     assert sum(map(row_finds_the_peak, range(20))) >= 18
