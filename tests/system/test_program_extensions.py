@@ -99,5 +99,5 @@ def test_a_stop_in_the_added_time_ends_the_processes(tmp_path, monkeypatch, capf
         assert "time limit" in result.checks[0].message
     else:
         with pytest.raises(StoppedError):
-            api.test("paper", set=settings, out=tmp_path)
+            api.test("paper", set=settings, time_s=1e5, out=tmp_path)
     assert_all_ended(capfd.readouterr().err)

@@ -31,10 +31,9 @@ def count(text, use, *settings):
 
 
 @pytest.mark.slow
-def test_no_built_in_scenario_gets_a_note():
-    assert [
-        (name, note) for name in available() for note in prepare(name, [], uses.TEST).notes
-    ] == []
+def test_no_built_in_scenario_gets_a_note_except_on_its_clock_skew():
+    notes = [(name, note) for name in available() for note in prepare(name, [], uses.TEST).notes]
+    assert [(name, note.split()[0]) for name, note in notes] == [("hardware", "clock.skew_ppm")]
 
 
 @pytest.mark.slow
