@@ -165,3 +165,19 @@ def test_leaving_the_context_stops_all_children(ignores: bool) -> None:
         assert collector.lines == ["here"]
         process = children.by_name["knee"].process
     assert process.returncode == (-signal.SIGKILL if ignores else -signal.SIGTERM)
+
+
+def test_a_stop_does_not_interrupt_the_poll_of_a_child(monkeypatch) -> None:
+    """`Popen.poll` takes a lock before its `try`. A stop in between would block the shutdown."""
+    collector, finished = Collector(), []
+
+    def poll() -> None:
+        signals_deferred.stop()
+        finished.append(True)
+
+    with collector.children as children, monkeypatch.context() as patch:
+        collector.start("input()")
+        patch.setattr(children.by_name["knee"].process, "poll", poll)
+        with pytest.raises(StoppedError):
+            children.exit_code("knee")
+    assert finished
