@@ -15,7 +15,7 @@ from decmesh.plots.decimation import bin_rows
 from decmesh.plots.signal_steps import Steps, gap, joined
 from decmesh.recording.signal_columns import NAMES_MAX
 from decmesh.tabular.columns import Floats, Integers
-from protocol.robot.events import Admission, Departure, MidwayDeparture
+from protocol.robot.events import Admission, AnyDeparture
 from protocol.wire.frames import decode_report
 from protocol.wire.signals import Signals
 
@@ -38,7 +38,7 @@ class LiveSignals:
         for tick, event in part.events:
             if isinstance(event, Admission):
                 self._boards[event.board].incarnation = event.incarnation
-            elif isinstance(event, Departure | MidwayDeparture):
+            elif isinstance(event, AnyDeparture):
                 left = self._boards[event.board]
                 left.departures.setdefault(left.incarnation, tick)
         by_board = defaultdict(list)

@@ -24,7 +24,6 @@ from decmesh.recording.bus_history import BACKGROUND, END_NS, SENT_TICK
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import blocks
 from protocol.robot.events import (
-    PERFECT,
     Admission,
     AnyDeparture,
     BoardFault,
@@ -32,7 +31,6 @@ from protocol.robot.events import (
     LinkParameters,
     applies_to,
     parameters_after,
-    with_changes,
 )
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import all_pairs
@@ -74,10 +72,9 @@ def time_loss(run: Trajectory) -> TimeLoss | None:
 def _loss_by_events(run: Trajectory) -> TimeLoss | None:
     scenario, restarts = run.scenario, set(clock_restarts(run))
     all_restart = all(board.clock.counts_from_boot for board in scenario.boards)
-    links: Links = dict.fromkeys(all_pairs(scenario.adjacency), PERFECT)
-    for link in scenario.link_faults:
-        pair = link.sender, link.receiver
-        links[pair] = with_changes(links[pair], link.changes)
+    links: Links = {
+        pair: scenario.initial_link_parameters(*pair) for pair in all_pairs(scenario.adjacency)
+    }
     on_time, restarted, has_restart = set(range(len(scenario.boards))), set[int](), False
     due_ticks: dict[int, int] = {}
     relevant = (entry for entry in run.events if isinstance(entry[1], ClockEvent))

@@ -16,7 +16,7 @@ import numpy as np
 from decmesh.recording.chunk import RecordChunk
 from decmesh.tabular.columns import ColumnBuffer, Flags, Floats, blocks
 from module_agent.firmware.signal_buffer import SignalRows
-from protocol.robot.events import Admission, Departure, Event, MidwayDeparture
+from protocol.robot.events import Admission, AnyDeparture, Event
 from protocol.wire.signals import SIGNALS_MAX, Signals
 
 NAMES_MAX = 8 * SIGNALS_MAX
@@ -172,6 +172,6 @@ def _departures(events: Events, board: int) -> dict[int, int]:
     for tick, event in events:
         if isinstance(event, Admission) and event.board == board:
             incarnation = event.incarnation
-        elif isinstance(event, Departure | MidwayDeparture) and event.board == board:
+        elif isinstance(event, AnyDeparture) and event.board == board:
             found.setdefault(incarnation, tick)
     return found
