@@ -32,7 +32,7 @@ def record(name: str, value: float) -> None:
     """
     if (buffer := CURRENT_SIGNALS.get()) is None:
         return
-    try:  # This is `buffer.set` for a known name, in a third of the time.
+    try:  # This is `buffer.set` for a known name, inlined because it runs in each tick.
         buffer.values[buffer.positions[name]] = value
     except (KeyError, TypeError, ValueError, OverflowError):
         pass
@@ -48,8 +48,7 @@ def record(name: str, value: float) -> None:
 @contextmanager
 def new_signals(config: BoardConfig, incarnation: int) -> Iterator[SignalBuffer | None]:
     """Give the custom code that is built in the context a new buffer; None if there is none."""
-    period_ticks = 1 if config.cadence is None else config.cadence.ticks_per_period[config.index]
-    buffer = SignalBuffer(incarnation, period_ticks) if config.can_record else None
+    buffer = SignalBuffer(incarnation, config.ticks_per_period) if config.can_record else None
     token = CURRENT_SIGNALS.set(buffer)
     try:
         yield buffer
