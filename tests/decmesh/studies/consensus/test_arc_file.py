@@ -49,7 +49,7 @@ def test_a_line_defines_receiver_sender_and_rounds(tmp_path: Path) -> None:
             "ankle knee\nknee ankle\nhip knee\n",
             "hip to ankle, knee; add an arc such as 'ankle hip'",
         ),
-        ("b a\nc a\nd a\ne a\nf a\na b\n", "f to b, a, c, 2 more"),
+        ("b a\nc a\nd a\ne a\nf a\na b\n", "c to b, a, d, 2 more"),
     ],
 )
 def test_invalid_file_gives_a_one_line_error(text: str, error: str, tmp_path: Path) -> None:
