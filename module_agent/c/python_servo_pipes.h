@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "../../protocol/process/bell.h"
+#include "../../protocol/process/pipe_write.h"
 #include "relay.h"
 #include "step/decmesh_servo.h"
 #include "step/runner_reply.h"
@@ -60,8 +61,6 @@ typedef struct {
 } servo_pipes_t;
 
 typedef enum { SERVO_NOT_SENT, SERVO_SENT, SERVO_ANSWERED } servo_progress_t;
-
-_Static_assert(sizeof(servo_request_t) <= PIPE_BUF, "a request is written whole or not at all");
 
 static bool servo_pipes_are_open(const servo_pipes_t *pipes) {
   return pipes->quiet_ticks.obj != NULL;
@@ -181,7 +180,8 @@ static bool keep_signal_row(servo_pipes_t *pipes) {
   return true;
 }
 
-/* Returns the number of bytes read, which is 0 after a timeout, a signal or an error. */
+/* Returns the number of bytes read, which is 0 after a timeout, a signal or an error. A partial
+ * reply is not an ordinary one, so Python reads the rest. */
 static ssize_t read_servo_reply(servo_pipes_t *pipes) {
   if (poll(&(struct pollfd){.fd = pipes->replies, .events = POLLIN}, 1, PYTHON_INTERVAL_MS) <= 0)
     return 0;
@@ -195,7 +195,7 @@ static servo_progress_t servo_pipes_exchange(servo_pipes_t *pipes, const board_t
       !fill_servo_request(&pipes->request, board, input, controlled))
     return SERVO_NOT_SENT;
   PyThreadState *thread = PyEval_SaveThread();
-  bool is_sent = write(pipes->requests, &pipes->request, sizeof pipes->request) > 0;
+  bool is_sent = write_all(pipes->requests, &pipes->request, sizeof pipes->request);
   pipes->reply_size = is_sent ? read_servo_reply(pipes) : 0;
   PyEval_RestoreThread(thread);
   if (!has_ordinary_reply(pipes) || !keep_signal_row(pipes))

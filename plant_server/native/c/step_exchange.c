@@ -5,6 +5,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "protocol/process/pipe_write.h"
+
 /* Python waits for a slower reply, because it handles signals meanwhile. */
 enum { REPLY_TIMEOUT_MS = 100 };
 
@@ -15,15 +17,8 @@ double monotonic_s(void) {
 }
 
 static bool send_request(int pipe, const request_t *request) {
-  const char *next = (const char *)request;
-  const char *end = (const char *)&request->inputs.frames[request->inputs.frame_count];
-  while (next < end) {
-    ssize_t written = write(pipe, next, (size_t)(end - next));
-    if (written < 0 && errno != EINTR)
-      return false;
-    next += written < 0 ? 0 : written;
-  }
-  return true;
+  size_t frames_size = request->inputs.frame_count * sizeof(decmesh_frame);
+  return write_all(pipe, request, offsetof(request_t, inputs.frames) + frames_size);
 }
 
 static bool receive_reply(int pipe, station_t *station) {
