@@ -30,7 +30,7 @@ ext-modules = [
 """
 
 
-def test_an_edit_rebuilds_or_removes_exactly_its_users(tmp_path):
+def test_an_edit_rebuilds_or_removes_exactly_its_users(tmp_path, monkeypatch):
     def write(name, text):
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)
@@ -64,3 +64,9 @@ def test_an_edit_rebuilds_or_removes_exactly_its_users(tmp_path):
     write("shared/a.h", "#if N == 1\n#error\n#endif\n")
     assert rebuilt() == {"one", "two"}
     assert set(binaries()) == {"two", "other"}
+    assert [file.name for file in tmp_path.glob("out/*.failed")] == ["one.failed"]
+
+    monkeypatch.setenv("CC", "absent-cc")
+    rebuilt()
+    assert not binaries()
+    assert not list(tmp_path.glob("out/*.failed"))

@@ -5,6 +5,7 @@ Setuptools compares the file times and runs the jobs. This module sets the optio
 """
 
 import os
+import shutil
 import sys
 from copy import copy, deepcopy
 from pathlib import Path
@@ -56,10 +57,20 @@ class BuildExtensions(build_ext):  # type: ignore[misc]
             binary.unlink(missing_ok=True)
         # Only a finished build has a stamp, because a killed linker can leave a partial file.
         stamp.unlink(missing_ok=True)
+        marker = self._failure_marker(extension)
+        marker.unlink(missing_ok=True)
         try:
             build_ext.build_extension(command, extension)
         except Exception:
             # The extension is optional, so setuptools would install the outdated binary.
             binary.unlink(missing_ok=True)
+            if shutil.which(self.compiler.compiler_so[0]):
+                marker.parent.mkdir(parents=True, exist_ok=True)
+                marker.touch()
             raise
         stamp.write_text(flags, encoding="ascii")
+
+    def _failure_marker(self, extension: Extension) -> Path:
+        """Return the file that shows `decmesh doctor` that a compiler was found, but failed."""
+        root = "." if self.editable_mode else self.build_lib
+        return Path(root, *extension.name.split(".")).with_suffix(".failed")

@@ -55,7 +55,7 @@ def build_processor(image: FirmwareImage, settings: ChipSettings) -> "Processor"
     except ImportError:
         raise McuError(
             "firmware emulation needs decmesh's C extensions; "
-            "install a C compiler, then reinstall decmesh"
+            "decmesh doctor shows why they are missing"
         ) from None
     engine = _engine(image)
     clock_hz = min(round(settings.clock_hz), WORD_MAX)

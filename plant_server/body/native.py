@@ -68,7 +68,7 @@ class LoadTables(NamedTuple):
 
 def native_obstacle() -> str | None:
     """Return why no body can be stepped in C, or None if all can."""
-    return None if COMPILED else "decmesh was installed without a C compiler"
+    return None if COMPILED else "the C extensions are not compiled; see decmesh doctor"
 
 
 class NativeBody:

@@ -10,6 +10,7 @@ from rich.text import Text
 
 from decmesh.cli import doctor_checks
 from decmesh.cli.doctor_checks import Check
+from decmesh.cli.doctor_extensions import boards_in_c
 from decmesh.cli.doctor_rate import realtime_rate
 from decmesh.failure import FailedError
 from decmesh.launch import machine, rigs
@@ -37,7 +38,7 @@ def run_checks() -> list[Check]:
             for name, min_version in requirements.packages.items()
         ),
         doctor_checks.shadowing(),
-        doctor_checks.boards_in_c(),
+        boards_in_c(),
         doctor_checks.firmware_tools(),
         doctor_checks.cores(machine.cores()),
         doctor_checks.memory(machine.free_memory_mb()),

@@ -23,10 +23,8 @@ import psutil
 
 from decmesh import packages
 from decmesh.launch import rigs
-from module_agent.firmware.board_in_c import C_AVAILABLE
 from module_agent.mcu.build import find_compiler
 from module_agent.mcu.cores import McuError, require_extra
-from protocol.edits import board_edits, edits_text
 from protocol.process.interpreter import module_command
 from protocol.process.shell import quote_path
 from protocol.process.streams import child_environment
@@ -103,17 +101,6 @@ def shadowing() -> Check:
         problem, _, fix = packages.shadowing_error(name, location).partition("; ")
         return Check("own packages", "wrong", problem, fix)
     return Check("own packages", "ok", ", ".join(packages.NAMES))
-
-
-def boards_in_c(*, compiled: bool = C_AVAILABLE) -> Check:
-    """Check that the C firmware is compiled. This affects only the speed of a run."""
-    if compiled and (edits := board_edits()):
-        fix = "for faster runs, undo the edit, or port it to C and run make digest"
-        return Check("boards in C", "mind", f"in Python after {edits_text(edits)}", fix)
-    if compiled:
-        return Check("boards in C", "ok", "compiled")
-    fix = "for faster runs, install a C compiler and reinstall decmesh"
-    return Check("boards in C", "mind", "not compiled; boards run in Python", fix)
 
 
 def firmware_tools() -> Check:

@@ -104,10 +104,6 @@ def test_unavailable_system_information_is_a_warning(monkeypatch: pytest.MonkeyP
 
 def test_problems_that_do_not_prevent_a_run_are_warnings() -> None:
     assert [doctor_checks.cores(n).verdict for n in (1, 2, 64)] == ["mind", "ok", "ok"]
-    assert [doctor_checks.boards_in_c(compiled=compiled).verdict for compiled in (True, False)] == [
-        "ok",
-        "mind",
-    ]
     assert [doctor_checks.memory(mb).verdict for mb in (100_000, 50)] == ["ok", "mind"]
     assert doctor_checks.ports(17_700, 17_700, 4) == Check("ports", "ok", "17700 to 17703 are free")
     moved = doctor_checks.ports(17_700, 17_732, 4)
