@@ -47,6 +47,7 @@ from decmesh.launch.workers import (
     kill_process,
     print_note,
     result_or_error,
+    start_fork,
 )
 from decmesh.work_count import redraw_bar
 from protocol.process.suspension import RunningClock
@@ -274,7 +275,7 @@ def _start(work: Callable[[], Any], send: Callable[..., None] = _send) -> tuple[
         target=_serve, args=(partial(send, work, child_end), parent_end), daemon=True
     )
     with interrupts_blocked():
-        process.start()
+        start_fork(process)
     child_end.close()
     return parent_end, process
 

@@ -137,3 +137,17 @@ os.sched_setscheduler = lambda *_: None
 
 def test_idle_work_returns_its_complete_items_without_waiting_for_the_rest() -> None:
     assert run(KEEP_PRIORITY + IDLE_SCRIPT) == [True, 19, 1_000_000]
+
+
+NATIVE_THREAD_SCRIPT = """
+import faulthandler, json, os, warnings
+from decmesh.launch.forks import call_isolated
+
+faulthandler.dump_traceback_later(900)  # It starts a thread that `threading` does not count.
+with warnings.catch_warnings(record=True, action="always") as caught:
+    print(json.dumps([call_isolated(os.getppid, 600.0) == os.getpid(), len(caught)]))
+"""
+
+
+def test_a_native_thread_neither_prevents_a_fork_nor_causes_a_warning():
+    assert run(NATIVE_THREAD_SCRIPT) == [True, 0]
