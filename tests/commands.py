@@ -1,6 +1,6 @@
 """Runs `decmesh` commands, each in its own process with a folder, environment and exit code.
 
-A short command spends most of its time importing libraries, so each command is forked from a server
+A short command spends most of its time importing libraries, so on Linux it is forked from a server
 that has already imported them. Tests of the process itself, rather than of its output, start
 `python -m decmesh` instead. A command starts its plant and boards as `tests/forks.py` describes.
 """
@@ -43,7 +43,10 @@ def decmesh(
     with TemporaryFile("w+") as out, TemporaryFile("w+") as err:
         command = [sys.executable, "-m", "decmesh", *argv]
         streams = {"stdin": subprocess.DEVNULL, "stdout": out, "stderr": err}
-        process = forks.ForkedProcess(_server().requests, command, cwd=cwd, env=env, **streams)
+        if sys.platform == "linux":
+            process = forks.ForkedProcess(_server().requests, command, cwd=cwd, env=env, **streams)
+        else:
+            process = subprocess.Popen(command, cwd=cwd, env=env, **streams)
         try:
             code = process.wait(timeout_s)
         except subprocess.TimeoutExpired as timeout:

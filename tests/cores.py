@@ -1,5 +1,6 @@
-"""A choice between the single-core and the forked replay and report, on any machine."""
+"""A choice between the single-core and the forked replay and report, on any number of cores."""
 
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -8,12 +9,19 @@ import pytest
 CORE_COUNTS = {"one-core": 1, "forked": 2}
 
 
+def allow_forks(patch: pytest.MonkeyPatch, module: str = "forks") -> None:
+    """Let a module of `launch` fork even if an earlier test has left a thread."""
+    if sys.platform != "linux":
+        pytest.skip("decmesh forks only on Linux")
+    patch.setattr(f"decmesh.launch.{module}.can_fork", lambda: True)
+
+
 @contextmanager
 def on_cores(count: int) -> Iterator[None]:
     """Replay and draw reports as on `count` cores."""
     with pytest.MonkeyPatch.context() as patch:
         for module in ("decmesh.recording.replay.message_comparison", "decmesh.report.pictures"):
             patch.setattr(f"{module}.usable_cores", lambda: count)
-        # A thread left by an earlier test would otherwise keep all work in this process.
-        patch.setattr("decmesh.launch.forks.can_fork", lambda: True)
+        if count > 1:
+            allow_forks(patch)
         yield

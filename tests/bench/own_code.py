@@ -11,8 +11,6 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from mcap.reader import NonSeekingReader
-
 from decmesh.recording.mcap import topics
 from module_agent.step.templates import SERVO, write_template
 from tests.bench.commands import Checkout, checkouts_of
@@ -37,6 +35,8 @@ class Workload(NamedTuple):
 
 def recording_crc(folder: Path) -> int:
     """Cover the hashes, and every message of an in-process run except its host and wall time."""
+    from mcap.reader import NonSeekingReader  # noqa: PLC0415 - may be missing
+
     crc = hashes_crc(folder)
     with (folder / "run/run.mcap").open("rb") as file:
         for _, channel, message in NonSeekingReader(file).iter_messages(log_time_order=False):

@@ -19,6 +19,8 @@ def test_a_measurement_with_other_results_fails():
 
 @pytest.mark.slow
 def test_the_checksum_covers_the_messages_but_not_host_or_wall_time(tmp_path):
+    pytest.importorskip("mcap")
+
     def crc(records):
         (run := tmp_path / "run").mkdir(exist_ok=True)
         (run / "summary.json").write_text(json.dumps({"state_sha256": "", "logical_sha256": ""}))

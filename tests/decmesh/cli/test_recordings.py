@@ -9,8 +9,6 @@ from typing import Any
 
 import numpy as np
 import pytest
-from mcap.reader import make_reader
-from mcap.writer import Writer
 from pyarrow import parquet
 from typer.testing import CliRunner, Result
 
@@ -33,6 +31,7 @@ from protocol.wire.frames import VERSION
 from tests.commands import decmesh
 from tests.cores import CORE_COUNTS, on_cores
 from tests.decmesh.spools import spool, timed
+from tests.mcap_library import make_reader, make_writer
 from tests.recorded import logical_sha256, read_run, read_spool_of, recorded_trajectory, write_mcap
 
 Change = Callable[[dict[str, Any]], dict[str, Any]]
@@ -146,7 +145,7 @@ def test_replay_warns_about_a_different_arithmetic_fingerprint(tmp_path: Path) -
 def write_tampered(source: Path, target: Path, topic: str, tick: int, change: Change) -> None:
     """Copy an MCAP file with one message changed and all checksums valid."""
     with source.open("rb") as old, target.open("wb") as new:
-        reader, writer = make_reader(old), Writer(new)
+        reader, writer = make_reader(old), make_writer(new)
         writer.start()
         for metadata in reader.iter_metadata():
             writer.add_metadata(metadata.name, metadata.metadata)
@@ -231,7 +230,7 @@ def test_replay_verifies_the_hash_in_the_metadata(tmp_path: Path, run_folder: Pa
     """The report shows the stored hash, so a wrong one would mislead the reader."""
     path = tmp_path / "run.mcap"
     with (run_folder / "run.mcap").open("rb") as old, path.open("wb") as new:
-        reader, writer = make_reader(old), Writer(new)
+        reader, writer = make_reader(old), make_writer(new)
         writer.start()
         for metadata in reader.iter_metadata():
             forged = {name: "0" * 64 for name in metadata.metadata if name == "logical_sha256"}

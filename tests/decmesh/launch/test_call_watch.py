@@ -11,6 +11,7 @@ import pytest
 from decmesh.launch import call_watch, forks
 from decmesh.launch.workers import LocalPool, never
 from module_agent.custom.calls import CallCounter
+from tests.cores import allow_forks
 from tests.decmesh.launch.tasks import call_custom, custom_file
 from tests.system.rig import alive, eventually
 
@@ -75,10 +76,9 @@ def test_a_crash_is_reported_with_its_source_line(tmp_path, monkeypatch):
     assert "mine.py:6" in result
 
 
-@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 def test_an_isolated_call_can_be_watched(tmp_path, monkeypatch):
     notes, file = [], custom_file(tmp_path, "time.sleep(1e6)")
-    monkeypatch.setattr(forks, "can_fork", lambda: True)
+    allow_forks(monkeypatch)
     monkeypatch.setattr(forks, "print_note", notes.append)
     assert forks.call_isolated(lambda: call_custom((file, False)), 1e9, watch_calls=True) is None
     (note,) = notes

@@ -11,14 +11,16 @@ import pytest
 from decmesh.launch import forks
 from decmesh.launch.machine_errors import MachineError, crash_text, machine_checked, note_error
 from protocol.robot.scenario import ScenarioError, UnfitMachineError
+from tests.cores import allow_forks
 from tests.decmesh.launch.tasks import call_custom, custom_file
 
 FULL = "os.write(os.open('/dev/full', os.O_WRONLY), b'x')"
 FULL_ON_CLOSE = "file = open('/dev/full', 'w'); file.write('x'); file.close()"
 FULL_IN_NUMPY = "import numpy; numpy.zeros(100_000).tofile('/dev/full')"
 FULL_IN_SQLITE = (
-    "import sqlite3; db = sqlite3.connect(':memory:'); db.execute('pragma max_page_count = 1');"
-    " db.execute('create table log(tick)')"
+    "import contextlib, sqlite3\n"
+    "        with contextlib.closing(sqlite3.connect(':memory:')) as db:"
+    " db.executescript('pragma max_page_count = 1; create table log(tick)')"
 )
 needs_full_device = pytest.mark.skipif(not Path("/dev/full").exists(), reason="no /dev/full")
 
@@ -84,9 +86,8 @@ def test_a_full_disk_is_not_the_fault_of_custom_code(tmp_path, code):
 
 
 @needs_full_device
-@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 def test_an_isolated_call_raises_the_errors_of_its_fork(tmp_path, monkeypatch):
-    monkeypatch.setattr(forks, "can_fork", lambda: True)
+    allow_forks(monkeypatch)
     with pytest.raises(MachineError) as full:
         forks.call_isolated(lambda: call_custom((custom_file(tmp_path, FULL), False)), 600.0)
     with pytest.raises(MachineError) as killed:

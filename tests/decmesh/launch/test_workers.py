@@ -17,6 +17,7 @@ from decmesh.launch.machine_errors import MachineError
 from decmesh.launch.workers import LocalPool
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import StoppedError
+from tests.cores import allow_forks
 from tests.decmesh.launch.tasks import crash, die, die_once, has_attribute, square
 from tests.system.rig import alive, children_of, eventually
 
@@ -50,7 +51,7 @@ def test_every_task_runs_once() -> None:
 
 def test_only_accepted_tasks_run_in_forks(monkeypatch) -> None:
     monkeypatch.setattr(sys, "inherited", True, raising=False)
-    monkeypatch.setattr("decmesh.launch.workers.can_fork", lambda: True)
+    allow_forks(monkeypatch, "workers")
     with LocalPool(partial(has_attribute, "inherited"), may_fork=bool) as pool:
         assert pool.run_tasks([True] * 3, print) == ([True] * 3, True)
         assert pool.run_tasks([False], print) == ([False], True)

@@ -1,10 +1,11 @@
 """Random bodies and states, and MuJoCo as the reference for their dynamics."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
-import mujoco
 import numpy as np
+import pytest
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
@@ -14,6 +15,9 @@ from plant_server.body.support import Support
 from protocol.robot.body_changes import Load
 from protocol.robot.hardware import Segment
 from protocol.robot.structure import GROUND, Structure, in_line
+
+with suppress(ModuleNotFoundError):  # Only a test that builds an `Oracle` is then skipped.
+    import mujoco
 
 Floats = NDArray[np.float64]
 State = tuple[list[float], list[float], list[float]]
@@ -106,6 +110,7 @@ class Oracle:
                 f' mass="{segment.mass_kg!r}" diaginertia="{inertia}"/>{children_xml[joint]}</body>'
             )
         world = f"<worldbody>{children_xml[GROUND]}</worldbody>"
+        pytest.importorskip("mujoco")
         self.xml = f'<mujoco><option gravity="0 0 -9.81"/>{world}</mujoco>'
         self.model = mujoco.MjModel.from_xml_string(self.xml)
         self.data = mujoco.MjData(self.model)

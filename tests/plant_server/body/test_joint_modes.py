@@ -5,7 +5,6 @@ from collections.abc import Sequence
 from itertools import pairwise
 from math import atan2, cos, hypot, nan, pi, sin
 
-import mujoco
 import numpy as np
 import pytest
 from numpy.typing import NDArray
@@ -52,6 +51,7 @@ def mujoco_accelerations(
             f'pos="0 0 {segment.com_m!r}" mass="{segment.mass_kg!r}" diaginertia="{inertia}"/>'
             f"{xml}</body>"
         )
+    mujoco = pytest.importorskip("mujoco")
     model = mujoco.MjModel.from_xml_string(
         '<mujoco><compiler angle="radian"/><option gravity="0 0 -9.81"/>'
         f"<worldbody>{xml}</worldbody></mujoco>"

@@ -16,6 +16,7 @@ from decmesh.recording.reading import read_recording
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.lengthening import lengthened
 from decmesh.scenario.load import load
+from tests.cores import allow_forks
 
 pytestmark = pytest.mark.slow
 UNPLUG = "at_s=2.99, do='unplug', joint='knee'"
@@ -105,7 +106,7 @@ def test_custom_code_is_followed_only_for_a_gate():
 
 
 def test_isolated_code_can_neither_print_exit_nor_hang(capfd, monkeypatch):
-    monkeypatch.setattr("decmesh.launch.forks.can_fork", lambda: True)
+    allow_forks(monkeypatch)
     assert call_isolated(lambda: os.write(1, b"text"), 600.0) == 4
     assert call_isolated(lambda: os._exit(1), 600.0) is None
     assert call_isolated(lambda: time.sleep(600), 0.01) is None

@@ -5,8 +5,11 @@ import struct
 import tracemalloc
 from pathlib import Path
 
-import lz4.frame  # type: ignore[import-untyped]
 import pytest
+
+pytest.importorskip("mcap")
+
+import lz4.frame  # type: ignore[import-untyped]
 from mcap.opcode import Opcode
 from mcap.reader import make_reader
 from mcap.writer import CompressionType, Writer

@@ -4,10 +4,14 @@ import re
 from pathlib import Path
 
 import pytest
+
+import decmesh
+
+pytest.importorskip("mcap")
+
 from mcap import records as reference
 from mcap.data_stream import RecordBuilder
 
-import decmesh
 from decmesh.recording.mcap import records
 from decmesh.recording.mcap.records import RECORD_HEAD, Chunk, FieldReader, Opcode
 

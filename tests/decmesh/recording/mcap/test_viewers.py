@@ -11,6 +11,9 @@ from typing import Any
 
 import numpy as np
 import pytest
+
+pytest.importorskip("mcap")
+
 from mcap.reader import make_reader
 from mcap.writer import CompressionType, Writer
 

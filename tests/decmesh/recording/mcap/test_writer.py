@@ -5,6 +5,9 @@ from io import BytesIO
 from threading import Thread
 
 import pytest
+
+pytest.importorskip("mcap")
+
 from mcap.writer import Writer
 
 from decmesh.recording.mcap.writer import CHUNK_BYTES, MessageWriter
