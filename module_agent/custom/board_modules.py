@@ -27,6 +27,8 @@ from protocol.process.interpreter import IMPORT_STATE_LOCK
 T = TypeVar("T")
 
 _BOARD: "ContextVar[list[BoardModules] | None]" = ContextVar("board", default=None)
+ANNOTATION_FUNCTIONS = "__annotate__", "__annotate_func__"
+"""From 3.14 on, Python adds these to modules and classes. They are neither user code nor state."""
 
 
 class SourceOnlyLoader(SourceFileLoader):

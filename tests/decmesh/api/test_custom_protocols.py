@@ -207,6 +207,8 @@ def test_the_digest_covers_a_notebook_class_and_its_parameters():
 
     assert digest() == digest("\n# moved to another cell\n" + AVERAGE)
     assert digest() != digest(AVERAGE.replace("/ 3", "/ 4"))
+    first, second = (AVERAGE.replace("/ 3", f"/ len(now[:{end}])") for end in (7, 8))
+    assert digest(first) != digest(second)
     assert digest() != digest(**{"election.params.tolerance": 0.5})
 
 

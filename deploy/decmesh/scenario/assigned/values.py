@@ -11,6 +11,8 @@ from typing import Any
 
 import cloudpickle
 
+from module_agent.custom.board_modules import ANNOTATION_FUNCTIONS
+
 Address = tuple[str, ...]
 """A module's name, followed by attribute names."""
 SCALARS = (type(None), bool, int, float, complex, str, bytes)
@@ -26,6 +28,8 @@ def _attributes(parent: Address, owner: object) -> Iterator[tuple[Address, Any]]
     for name, value in vars(owner).copy().items():
         address, kind = (*parent, name), type(value)
         if name.startswith(("__", "_abc_", "@")) and kind is not FunctionType:
+            continue
+        if name in ANNOTATION_FUNCTIONS:
             continue
         if kind is ModuleType and value.__name__ == ".".join(address):
             continue  # The import of a submodule has set it.

@@ -119,13 +119,15 @@ def _named_constants(function: FunctionType) -> tuple[tuple[str, Any], ...]:
     return tuple(pair for pair in sorted(named.items()) if type(pair[1]) in _PLAIN)
 
 
-def _describe(value: Any) -> str:
+def _describe(value: Any, *, in_code: bool = False) -> str:
     if isinstance(value, FunctionType):
         return _describe((value.__code__, value.__defaults__, _named_constants(value)))
     if isinstance(value, CodeType):
-        return _describe((value.co_code, value.co_names, value.co_consts))
+        return _describe((value.co_code, value.co_names, value.co_consts), in_code=True)
     if isinstance(value, tuple):
-        return f"({', '.join(map(_describe, value))})"
+        return f"({', '.join(_describe(item, in_code=in_code) for item in value)})"
+    if in_code and isinstance(value, slice):  # A constant from Python 3.14 on.
+        return repr(value)
     if isinstance(value, frozenset):
         return str(sorted(map(_describe, value)))
     return repr(value) if type(value) in _PLAIN else type(value).__name__

@@ -40,7 +40,7 @@ from typing import Any
 
 import numpy as np
 
-from module_agent.custom.board_modules import SourceOnlyLoader
+from module_agent.custom.board_modules import ANNOTATION_FUNCTIONS, SourceOnlyLoader
 
 Parts = list[tuple[str, Any]]
 """The objects inside another one, each with the text that it adds to the path, such as `.best`."""
@@ -237,7 +237,7 @@ def _attributes(namespace: Any, *, is_enum: bool = False) -> Parts:
         for name, value in namespace.items()
         if not (name[:2] == "__" == name[-2:] and not callable(value))
         and not (is_enum and name[0] == "_" == name[-1])
-        and name != "_abc_impl"
+        and name not in ("_abc_impl", *ANNOTATION_FUNCTIONS)
     ]
 
 
@@ -275,7 +275,16 @@ def _has_stable_hash(value: object) -> bool:
 def _code(code: CodeType) -> tuple[bytes, frozenset[str]]:
     """Return a hash of a function's code, and the names that it uses."""
     names = frozenset(name for inner in _nested(code) for name in inner.co_names)
-    return blake2b(_encoded(code), digest_size=20).digest(), names
+    return blake2b(_encoded(_without_slices(code)), digest_size=20).digest(), names
+
+
+def _without_slices(constant: Any) -> Any:
+    """Replace slices, which are constants from Python 3.14 on, and `_MARSHAL_VERSION` rejects."""
+    if isinstance(constant, CodeType):
+        return constant.replace(co_consts=_without_slices(constant.co_consts))
+    if isinstance(constant, slice):
+        return [constant.start, constant.stop, constant.step]  # No other constant is a list.
+    return tuple(map(_without_slices, constant)) if isinstance(constant, tuple) else constant
 
 
 def _nested(code: CodeType) -> Iterator[CodeType]:
