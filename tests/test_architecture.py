@@ -12,13 +12,17 @@ from pathlib import Path
 import pytest
 
 from decmesh.cli.command_table import ENTRIES
+from decmesh.cli.doctor_extensions import EXTENSIONS
 
 ROOT = Path(__file__).parent.parent
 PRODUCT = ("protocol", "module_agent", "plant_server", "deploy")
 FOLDERS = {*PRODUCT, "tests", ".ci"}
 SCRATCH = {"runs", "build", "__pycache__"}
 """Top-level folders that are created by using the project."""
-LISTED_IMPORTS = {"decmesh.cli.command_table": set(ENTRIES.values())}
+LISTED_IMPORTS = {
+    "decmesh.cli.command_table": set(ENTRIES.values()),
+    "decmesh.cli.doctor_extensions": set(EXTENSIONS),
+}
 """The only dynamic imports, by importer. They are checked like import statements."""
 
 RUNTIME_FOLDERS = ("module_agent/process/", "plant_server/process/")

@@ -55,7 +55,7 @@ git() {
   test "$1 $2 $3" = "clone … decmesh"
   mkdir -p decmesh/.venv/bin
   for part in {copied}; do cp -rp "{root}/$part" decmesh; done
-  sed -i "s/{default}/ = {base_port}/" decmesh/{tables}
+  sed "s/{default}/ = {base_port}/" "{root}/{tables}" > decmesh/{tables}
   export PYTHONPATH="$PWD/decmesh:$PWD/decmesh/deploy"
   printf '#!/bin/sh\\nexec "{python}" "$@"\\n' > decmesh/.venv/bin/python
   printf '#!/bin/sh\\nexec "{python}" -m decmesh "$@" $SHORTER\\n' > decmesh/.venv/bin/decmesh

@@ -17,6 +17,7 @@ from protocol.process.fingerprint import BOARD_FUNCTIONS, fingerprint, libm_fing
 from protocol.process.machine import clock_id
 from protocol.robot.structure import in_line
 from protocol.wire.timing import Timing
+from tests.decmesh.emulation import needs_linux
 from tests.recorded import read_run
 from tests.system.rig import (
     SLOWLY,
@@ -151,6 +152,7 @@ def test_a_run_that_is_stopped_ends_between_two_ticks(
     assert recorded <= reported <= recorded | open_tick
 
 
+@needs_linux("prlimit")
 def test_a_full_disk_ends_the_recording_and_not_the_run(make_rig: Callable[..., Rig]) -> None:
     rig = make_rig("run.duration_s=3")
     spool = rig.folder / "run.spool"

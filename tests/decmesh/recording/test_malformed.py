@@ -30,9 +30,10 @@ from pathlib import Path
 from decmesh.cli.application import app
 import decmesh.report.compose, decmesh.recording.reading, decmesh.recording.replay.verification
 from decmesh.failure import FailedError
-pages = int(Path("/proc/self/statm").read_text().split()[0]) if Path("/proc").exists() else 0
-limit = pages * resource.getpagesize() + {gib}
-resource.setrlimit(resource.RLIMIT_AS, (limit, limit))
+if sys.platform == "linux":  # macOS rejects this limit.
+    pages = int(Path("/proc/self/statm").read_text().split()[0])
+    limit = pages * resource.getpagesize() + {gib}
+    resource.setrlimit(resource.RLIMIT_AS, (limit, limit))
 for file in sorted(Path(sys.argv[1]).iterdir()):
     for argv in (["replay"], ["recover"], ["report"], ["export", "--to", "npz"]):
         started = time.process_time()

@@ -153,7 +153,7 @@ def test_a_dataclass_may_be_a_controller(tmp_path: Path) -> None:
 
 
 FAILURES = [
-    ("return 1.0 / 0.0", FaultCode.CONTROLLER_RAISED, "ZeroDivisionError: float division by zero"),
+    ("return 1 / 0", FaultCode.CONTROLLER_RAISED, "ZeroDivisionError: division by zero"),
     ("raise SystemExit(3)", FaultCode.CONTROLLER_RAISED, "SystemExit: 3"),
     (
         "raise RuntimeError('ä\\x1b[31m')",

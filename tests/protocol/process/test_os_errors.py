@@ -13,6 +13,7 @@ import pytest
 from protocol.process.exit_codes import ExitCode
 from protocol.process.os_errors import allow_descriptors, classify_system_error
 from protocol.process.streams import OutputError, child_environment
+from tests.decmesh.emulation import needs_linux
 
 PROCESS = """
 import sys
@@ -104,6 +105,8 @@ def test_other_errors_keep_their_traceback(error: Exception) -> None:
 def test_a_process_ends_with_its_code_and_at_most_one_line(
     script: str, body: str, code: int, message: str
 ) -> None:
+    if "/dev/full" in script and sys.platform != "linux":
+        pytest.skip("needs Linux for /dev/full")
     finished = shell(script, body)
     assert finished.returncode == code
     assert message in finished.stderr
@@ -111,6 +114,7 @@ def test_a_process_ends_with_its_code_and_at_most_one_line(
     assert finished.stdout == ""
 
 
+@needs_linux("/dev/full")
 def test_write_error_is_ignored_if_output_is_not_the_result() -> None:
     finished = shell('"$@" >/dev/full', "print('said by a controller')", result=False)
     assert (finished.returncode, finished.stderr) == (3, "")

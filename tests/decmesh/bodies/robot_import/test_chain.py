@@ -2,12 +2,9 @@
 
 from math import cos, sin
 
+import mujoco
 import numpy as np
 import pytest
-
-pytest.importorskip("mujoco")
-
-import mujoco
 
 from decmesh.bodies.robot_import.chain import SagittalChain
 from decmesh.bodies.robot_import.choice import detect_chain, named_chain

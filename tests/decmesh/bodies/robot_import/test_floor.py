@@ -4,9 +4,6 @@ from random import Random
 
 import pytest
 
-pytest.importorskip("mujoco")
-
-
 from decmesh.bodies.robot_import.choice import detect_chain
 from decmesh.bodies.robot_import.floor import OFF_FLOOR
 from decmesh.bodies.robot_import.model import read

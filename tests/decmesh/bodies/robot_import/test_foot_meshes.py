@@ -4,13 +4,10 @@ import os
 import struct
 from itertools import product
 
+import mujoco
 import numpy as np
 import pytest
 from scipy.spatial import ConvexHull
-
-pytest.importorskip("mujoco")
-
-import mujoco
 
 from decmesh.bodies.robot_import.mesh_files import BYTES_MAX
 from decmesh.bodies.robot_import.model import read

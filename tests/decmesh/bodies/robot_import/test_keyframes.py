@@ -4,9 +4,6 @@ import re
 
 import pytest
 
-pytest.importorskip("mujoco")
-
-
 from decmesh.bodies.robot_import.model import RobotError, read
 from plant_server.body.mujoco_library import mujoco
 from tests.decmesh.bodies.robot_import.test_pose import keyed, qpos

@@ -2,9 +2,6 @@
 
 import pytest
 
-pytest.importorskip("mujoco")
-
-
 from decmesh.bodies.robot_import.compiled import compile_robot
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.model import read

@@ -6,9 +6,6 @@ from random import Random
 
 import pytest
 
-pytest.importorskip("mujoco")
-
-
 from decmesh.bodies.robot_import.conversion import convert_two_legs
 from decmesh.bodies.robot_import.model import RobotError, read
 from plant_server.body.mujoco_library import mujoco

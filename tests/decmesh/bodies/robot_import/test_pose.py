@@ -1,15 +1,11 @@
 """The standing pose of an import, and the changes to the mechanism that its verdict names."""
 
+import mujoco
 import numpy as np
 import pytest
 from typer.testing import CliRunner
 
 import decmesh
-
-pytest.importorskip("mujoco")
-
-import mujoco
-
 from decmesh.bodies.robot_import import conversion
 from decmesh.bodies.robot_import.choice import detect_chain, named_chain
 from decmesh.bodies.robot_import.mechanism import mechanism_changes

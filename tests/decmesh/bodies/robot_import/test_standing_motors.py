@@ -3,9 +3,6 @@
 import numpy as np
 import pytest
 
-pytest.importorskip("mujoco")
-
-
 from decmesh.bodies.robot_import.choice import detect_chain
 from decmesh.bodies.robot_import.conversion import convert, convert_two_legs
 from decmesh.bodies.robot_import.model import RobotError, read

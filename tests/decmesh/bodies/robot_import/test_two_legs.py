@@ -4,14 +4,11 @@ import tomllib
 from pathlib import Path
 from types import SimpleNamespace
 
+import mujoco
 import numpy as np
 import pytest
 from msgspec.structs import replace
 from scipy.spatial.transform import Rotation
-
-pytest.importorskip("mujoco")
-
-import mujoco
 
 from decmesh.bodies import servos
 from decmesh.bodies.robot_import import conversion

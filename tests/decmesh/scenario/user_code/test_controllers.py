@@ -294,7 +294,9 @@ def test_a_controller_fault_appears_in_the_events_and_the_summary(folder: Path) 
     text = SERVO.format(body="return 1.0 / (seen.tick - 123)")
     (folder / "my_servo.py").write_text(text, encoding="utf-8")
     run = run_with(folder, lines=f'controller = {{knee = "{SERVO_CLASS}"}}')
-    error = "ZeroDivisionError: float division by zero"
+    with pytest.raises(ZeroDivisionError) as division:  # Its text depends on the Python.
+        _ = 1.0 / 0
+    error = division.exconly()
     location = "my_servo.py:7 in torque_nm: return 1.0 / (seen.tick - 123)"
     events = [(tick, event) for tick, event in run.events if isinstance(event, BoardFault)]
     assert events == [(123, BoardFault(1, FaultCode.CONTROLLER_RAISED, f"{error}\n{location}"))]
