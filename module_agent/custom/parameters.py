@@ -2,6 +2,7 @@
 
 import difflib
 import inspect
+import sys
 from collections.abc import Callable, Mapping
 from inspect import Parameter
 from typing import Any
@@ -9,9 +10,19 @@ from typing import Any
 _BY_KEYWORD = (Parameter.POSITIONAL_OR_KEYWORD, Parameter.KEYWORD_ONLY)
 
 
+def signature_of(function: Callable[..., Any]) -> inspect.Signature:
+    """Return the signature of custom code, whose annotations may have undefined names."""
+    options: dict[str, Any] = {}
+    if sys.version_info >= (3, 14):  # It evaluates annotations only now.
+        from annotationlib import Format  # noqa: PLC0415 - new in that version
+
+        options["annotation_format"] = Format.FORWARDREF
+    return inspect.signature(function, **options)
+
+
 def parameter_problem(constructor: Callable[..., Any], params: Mapping[str, Any]) -> str | None:
     """Return why `constructor(config, **params)` would be rejected, or None if it would not."""
-    signature = inspect.signature(constructor)
+    signature = signature_of(constructor)
     try:
         config = signature.bind_partial(None).arguments
     except TypeError:

@@ -1,11 +1,15 @@
 """The assignable values of a module, their comparison between copies of it, and their pickles."""
 
 import copyreg
+import gc
+import itertools
+import sys
 from collections.abc import Iterator, Mapping
 from enum import Enum
 from functools import cached_property
 from hashlib import sha256
 from io import BytesIO
+from operator import length_hint
 from types import CellType, CodeType, FunctionType, MappingProxyType, ModuleType
 from typing import Any
 
@@ -82,6 +86,10 @@ class Fingerprint:
             return [*value, *value.values()]
         if (parts := self._code_parts(value)) is not None:
             return parts
+        if sys.version_info >= (3, 12) and type(value).__module__ == "itertools":
+            # Their pickling is deprecated in 3.12, and removed in 3.14.
+            position = repr(value) if type(value) is itertools.count else length_hint(value, -1)
+            return [position, *gc.get_referents(value)]
         reducer = copyreg.dispatch_table.get(type(value))
         reduced: Any = reducer(value) if reducer else value.__reduce_ex__(_PROTOCOL)
         if isinstance(reduced, str):

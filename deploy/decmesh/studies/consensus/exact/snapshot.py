@@ -24,7 +24,7 @@ from contextlib import suppress
 from enum import Enum
 from functools import cache, lru_cache
 from hashlib import blake2b
-from itertools import chain
+from itertools import chain, count
 from struct import Struct
 from types import (
     BuiltinFunctionType,
@@ -195,8 +195,8 @@ class Snapshot:
             raise TypeError(kind)
         if issubclass(kind, _STATELESS) or _is_output(value):
             return []
-        if kind is Struct:
-            return [("", value.format)]
+        if kind in (Struct, count):  # Python 3.14 cannot pickle `count`.
+            return [("", value.format if kind is Struct else repr(value))]
         if kind is weakref.ref:
             return [("", value())]
         if kind.__module__ not in self._user_modules:

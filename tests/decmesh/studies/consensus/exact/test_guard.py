@@ -194,6 +194,7 @@ DATA = "@dataclasses.dataclass({})\nclass Data:\n    x: bool = False\n"
 HIDDEN = {
     "attribute": remembering("self.x = missed", "self.x"),
     "array": remembering("self.x[1] = missed", "self.x[1]", init="self.x = np.zeros(3)"),
+    "counter": remembering("self.x = itertools.count(int(missed))", "next(self.x)"),
     "array view": remembering(
         "self.view = self.x[int(missed):][:1]",
         "self.x.__setitem__(1, 1) or self.view[0]",
