@@ -8,12 +8,13 @@ there was no compiler at the time of the installation.
 import os
 import shlex
 import shutil
+import sys
 import sysconfig
 from collections.abc import Sequence
 from importlib import import_module
 from pathlib import Path
 
-from decmesh.cli.doctor_checks import Check
+from decmesh.cli.doctor_checks import ROOT, Check
 from protocol.edits import board_edits, edits_text
 
 EXTENSIONS = (
@@ -25,7 +26,11 @@ EXTENSIONS = (
 )
 """A test compares these with `pyproject.toml`."""
 SUBJECT = "boards in C"
-REBUILD = "reinstall decmesh, or in a clone run make extensions"
+if Path(sys.prefix).resolve() == (ROOT / ".venv").resolve():  # The Makefile's environment.
+    ERROR_PLACE, REBUILD = ".venv/build.log", "run make extensions in the clone"
+else:
+    ERROR_PLACE = "the output of pip install -v"
+    REBUILD = "repeat your pip install with --force-reinstall --no-deps --no-cache-dir"
 
 
 def boards_in_c(extensions: Sequence[str] = EXTENSIONS) -> Check:
@@ -57,7 +62,7 @@ def _has_failed(extension: str) -> bool:
 def _failed_compilation(extensions: Sequence[str]) -> Check:
     found = f"the compilation of {_short_names(extensions)} failed"
     if Path(sysconfig.get_path("include"), "Python.h").exists():
-        fix = f"correct the error that .venv/build.log or pip install -v shows, then {REBUILD}"
+        fix = f"correct the error in {ERROR_PLACE}, then {REBUILD}"
         return _warning(found, fix)
     package = f"python{sysconfig.get_python_version()}-dev"
     fix = f"install Python's headers ({package} on Debian), then {REBUILD}"

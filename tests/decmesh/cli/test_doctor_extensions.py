@@ -6,6 +6,7 @@ from importlib.machinery import EXTENSION_SUFFIXES
 import pytest
 
 from decmesh.cli import doctor_extensions
+from decmesh.cli.doctor_extensions import ERROR_PLACE, REBUILD
 from tests.test_extensions import EXTENSIONS
 
 
@@ -19,11 +20,11 @@ def test_every_extension_is_checked():
         (["fast.py"], "absent-cc", "compiled", ""),
         ([], "absent-cc -pthread", "absent-cc is missing", "install a C compiler"),
         ([], "'unclosed", "'unclosed is missing", "CC"),
-        ([], "sh", "sh is installed now", "runs, reinstall"),
-        (["fast.failed", "Python.h"], "sh", "fast failed", "build.log"),
-        (["fast.failed", "Python.h"], "absent-cc", "fast failed", "build.log"),
+        ([], "sh", "sh is installed now", f"runs, {REBUILD}"),
+        (["fast.failed", "Python.h"], "sh", "fast failed", ERROR_PLACE),
+        (["fast.failed", "Python.h"], "absent-cc", "fast failed", ERROR_PLACE),
         (["fast.failed"], "sh", "Python.h", "-dev"),
-        ([f"fast{EXTENSION_SUFFIXES[0]}"], "sh", "cannot load fast", "runs, reinstall"),
+        ([f"fast{EXTENSION_SUFFIXES[0]}"], "sh", "cannot load fast", f"runs, {REBUILD}"),
     ],
 )
 def test_each_cause_has_its_own_fix(files, compiler, found, fix, tmp_path, monkeypatch):
