@@ -342,7 +342,8 @@ def api_parameters():
     functions = {f"decmesh.{name}": getattr(decmesh, name) for name in decmesh.__all__}
     for name, export in list(functions.items()):
         for method, function in inspect.getmembers(export, inspect.isroutine):
-            if inspect.isclass(export) and callable(function) and not method.startswith("_"):
+            is_own = not (method.startswith("_") or inspect.ismethoddescriptor(function))
+            if inspect.isclass(export) and callable(function) and is_own:
                 functions[f"{name}.{method}"] = function
     for name, function in functions.items():
         try:

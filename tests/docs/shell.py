@@ -121,7 +121,8 @@ def _run_script(text: str, folder: Path) -> list[str]:
         out, err = shell.communicate(timeout=LIMIT_S)
     finally:
         if shell.poll() is None:
-            os.killpg(shell.pid, signal.SIGKILL)
+            with shell:  # Open pipes would fail a later test with a `ResourceWarning`.
+                os.killpg(shell.pid, signal.SIGKILL)
     assert shell.returncode == 0, f"after:\n{out[-2000:]}\n{err[-2000:]}"
     return [part.strip("\n") for part in out.split(f"{MARK}\n")[:-1]]
 

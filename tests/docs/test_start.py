@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from protocol.process.exit_codes import ExitCode
+from tests.decmesh.emulation import needs_extensions, needs_mujoco
 from tests.docs.documents import CHAPTERS, ROOT, Block, blocks, section, text_of
 from tests.docs.shell import INSTALLATION, check, check_session, run_blocks
 
@@ -72,6 +73,8 @@ def test_tutorial_gate_fails_without_the_fix(tmp_path: Path) -> None:
 
 
 @pytest.mark.core
+@needs_mujoco
+@needs_extensions  # In Python, the import and the search take many minutes.
 def test_imported_robot_fails_a_claim_and_passes_with_the_proposed_cable(tmp_path: Path) -> None:
     """The fix is tested on the finding, because confirming the claim takes over 1,000 runs."""
     (tmp_path / URDF).parent.mkdir(parents=True)

@@ -2,7 +2,6 @@
 
 import random
 import subprocess
-import sys
 from contextlib import suppress
 
 import pytest
@@ -52,7 +51,7 @@ def test_files_that_are_not_firmware_are_rejected(tmp_path):
     _rejects(tmp_path / "absent.elf", "no such file")
     _rejects(tmp_path, "no such file")
     _rejects(__file__, "not an ELF")
-    _rejects(sys.executable, "Cortex-M|not an ELF")
+    _rejects("/bin/sh", "Cortex-M|not an ELF")
     with (huge := tmp_path / "huge.elf").open("wb") as file:
         file.truncate(FILE_BYTES_MAX + 1)
     _rejects(huge, str(FILE_BYTES_MAX))
