@@ -17,6 +17,8 @@ from decmesh.cli.doctor_extensions import EXTENSIONS
 ROOT = Path(__file__).parent.parent
 PRODUCT = ("protocol", "module_agent", "plant_server", "deploy")
 FOLDERS = {*PRODUCT, "tests", ".ci"}
+STANDARD_LIBRARY = sys.stdlib_module_names | {"annotationlib"}
+"""The modules of this Python, and those of newer ones that the product imports."""
 SCRATCH = {"runs", "build", "__pycache__"}
 """Top-level folders that are created by using the project."""
 LISTED_IMPORTS = {
@@ -126,15 +128,13 @@ def test_packages_import_only_lower_packages(package: str, forbidden: set[str]) 
 
 def test_the_protocol_needs_the_standard_library_msgpack_and_msgspec() -> None:
     for path in _files("protocol"):
-        third_party = (
-            _imports(path) - set(sys.stdlib_module_names) - {"protocol", "msgpack", "msgspec"}
-        )
+        third_party = _imports(path) - set(STANDARD_LIBRARY) - {"protocol", "msgpack", "msgspec"}
         assert not third_party, _name(path)
 
 
 def test_a_board_needs_no_more_than_the_protocol_and_zenoh() -> None:
     for path in _files("module_agent"):
-        third_party = _imports(path) - set(sys.stdlib_module_names) - {"protocol", "module_agent"}
+        third_party = _imports(path) - set(STANDARD_LIBRARY) - {"protocol", "module_agent"}
         emulator = EMULATOR if _name(path).startswith("module_agent/mcu/") else set()
         port = {"serial"} if _name(path) == "module_agent/step/serial_chip/line.py" else set()
         assert third_party <= {"msgspec", "zenoh", *emulator, *port}, _name(path)
