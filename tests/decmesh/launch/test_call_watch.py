@@ -120,7 +120,7 @@ def test_a_suspended_command_is_no_hang(polled):
 
 
 def test_a_suspended_worker_is_no_hang(polled):
-    pid = os.spawnlp(os.P_NOWAIT, "sleep", "sleep", "999")  # noqa: S606
+    pid = os.posix_spawnp("sleep", ["sleep", "999"], os.environ)
     os.kill(pid, signal.SIGSTOP)
     os.waitpid(pid, os.WUNTRACED)
     try:
