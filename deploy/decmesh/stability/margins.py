@@ -11,26 +11,22 @@ critical value is the margin. Finding it needs no eigenvalue search, however lon
 """
 
 from collections.abc import Callable
-from math import inf, isfinite, pi
+from math import ceil, inf, isfinite, pi
 from typing import NamedTuple
 
 import numpy as np
 
+from decmesh.stability.bracketed_roots import bracketed_roots
 from decmesh.stability.closed_loop import ClosedLoop, LoopMode
-from decmesh.stability.frequency_response import (
-    Complexes,
-    Response,
-    angle_grid,
-    response,
-    return_difference,
-)
-from decmesh.tabular.columns import Floats
+from decmesh.stability.frequency_response import Complexes, angle_grid, response, return_difference
+from decmesh.tabular.columns import Floats, Integers
 
 ROOT_OFFSETS = np.concatenate([-np.geomspace(8.0, 0.05, 12), [0.0], np.geomspace(0.05, 8.0, 12)])
 """Offsets of extra angles around each root near the circle, in units of its distance from it."""
 ROOT_MIN = 1e-9
 """Smaller roots decay within one tick and are ignored."""
-BISECTIONS = 40
+BLOCK_NUMBERS = 200_000
+"""Angles are evaluated in blocks whose plant matrices have about this many entries together."""
 REAL_TOLERANCE = 1e-6
 """Kappa counts as real if its imaginary part is at most this fraction of its magnitude."""
 FACTOR_MAX = 1e6
@@ -62,26 +58,33 @@ class JointEdges(NamedTuple):
 def joint_edges(loop: ClosedLoop, mode: LoopMode) -> list[JointEdges]:
     """Return the critical values of each joint in a mode, from the ground up."""
     angles = _angles(loop, mode)
-    on_grid = response(loop, mode, loop.tuning, angles)
+    on_grid = _kappas(loop, mode, angles, (False, True))
 
     def sampled(*, damping_alone: bool) -> SampledKappa:
         return SampledKappa(
             angles,
-            _kappa(on_grid, damping_alone),
-            lambda others: _kappa(response(loop, mode, loop.tuning, others), damping_alone),
+            on_grid[int(damping_alone)],
+            lambda others: _kappas(loop, mode, others, (damping_alone,))[0],
         )
 
     gain, damping = sampled(damping_alone=False), sampled(damping_alone=True)
     return list(map(JointEdges, _real_edges(gain), _real_edges(damping), _further_delays(gain)))
 
 
-def _kappa(loop_response: Response, damping_alone: bool) -> Complexes:
-    part = loop_response.damping if damping_alone else loop_response.loop_gain
-    sensitivity = np.einsum(
-        "aij,aji->ai",
-        part,
-        np.linalg.inv(return_difference(loop_response.scale, loop_response.loop_gain)),
-    )
+def _kappas(
+    loop: ClosedLoop, mode: LoopMode, angles: Floats, damping_alone: tuple[bool, ...]
+) -> Complexes:
+    """Return kappa for each of the k entries of `damping_alone`, (k, a, n)."""
+    blocks = []
+    for block in np.array_split(angles, ceil(len(angles) * loop.plant.step.size / BLOCK_NUMBERS)):
+        scale, loop_gain, damping, _ = response(loop, mode, loop.tuning, block)
+        inverse = np.linalg.inv(return_difference(scale, loop_gain))
+        blocks.append([_kappa(damping if alone else loop_gain, inverse) for alone in damping_alone])
+    return np.concatenate(blocks, axis=1)
+
+
+def _kappa(part: Complexes, inverse_difference: Complexes) -> Complexes:
+    sensitivity = np.einsum("aij,aji->ai", part, inverse_difference)
     with np.errstate(divide="ignore", invalid="ignore"):
         kappa: Complexes = 1.0 - 1.0 / sensitivity
     return kappa
@@ -132,13 +135,14 @@ def _crossings(
     kappa: SampledKappa, function: Callable[[Complexes], Floats]
 ) -> list[tuple[int, float]]:
     """Return the joints and angles at which a function of kappa changes sign."""
-    signs = np.sign(function(kappa.values))
-    before, joints = np.nonzero(np.diff(signs, axis=0))
+    on_grid = function(kappa.values)
+    before, joints = np.nonzero(np.diff(np.sign(on_grid), axis=0))
     inner = before > 0  # Kappa is always real at z = 1; that is not a crossing.
     before, joints = before[inner], joints[inner]
-    low, high, sign = kappa.angles[before], kappa.angles[before + 1], signs[before, joints]
-    for _ in range(BISECTIONS if len(joints) else 0):
-        middle = (low + high) / 2.0
-        same = np.sign(function(kappa.at(middle)[range(len(joints)), joints])) == sign
-        low, high = np.where(same, middle, low), np.where(same, high, middle)
-    return list(zip(joints.tolist(), low.tolist(), strict=True))
+
+    def value(angles: Floats, brackets: Integers) -> Floats:
+        return function(kappa.at(angles)[range(len(angles)), joints[brackets]])
+
+    ends = np.array([before, before + 1])
+    roots = bracketed_roots(value, kappa.angles[ends], on_grid[ends, joints])
+    return list(zip(joints.tolist(), roots.tolist(), strict=True))
