@@ -3,7 +3,8 @@
 Advice is a list of `--set` overrides. It is given only after exactly these overrides have passed
 the validator and both stability verdicts. Smaller changes are tried first: one joint, all dampings,
 gains derived from the body, shorter delays, a shorter tick. Each candidate that is stable without
-switching is then combined with changes that help the elections. Disabling them is the last resort.
+switching is then combined with changes that help the elections. Next come heavier rotors, which
+change the hardware. Disabling the elections is the last resort.
 """
 
 from collections.abc import Iterator, Sequence
@@ -18,12 +19,18 @@ from decmesh.stability.bus import delay_overrides, starved_control_link, without
 from decmesh.stability.closed_loop import ClosedLoop, unsupported
 from decmesh.stability.cut_advice import with_cut_fixes
 from decmesh.stability.frequency_response import stable
-from decmesh.stability.overrides import Apply, Overrides, damping_overrides, servo_overrides
+from decmesh.stability.overrides import Apply, Overrides, damping_overrides, stiffness_overrides
 from decmesh.stability.planar_robots import BOTH_LEGS, fault_free_robots, planar_robot
 from decmesh.stability.redundancy import redundancy
+from decmesh.stability.rotor_advice import (
+    FULL_GRAVITY,
+    body_sway_dampings,
+    body_sway_overrides,
+    rotor_overrides,
+)
 from decmesh.stability.stability import Bounds, Stability, stability
 from decmesh.stability.switched import LARGE_STATES, switched_stability
-from protocol.robot.gains import load_stiffness_nm_rad, upright_gains, with_upright_gains
+from protocol.robot.gains import upright_gains, with_upright_gains
 from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario, ScenarioError
 
@@ -38,7 +45,7 @@ ELECTION_REMEDIES: tuple[Overrides, ...] = (
     ("board.*.servo.g_servo=2",),
 )
 WORK_MAX = 1000.0
-"""Work limit of the search. A unit is roughly 5 ms."""
+"""Work limit of each stage of the search. A unit is roughly 5 ms."""
 
 
 class LegStability(NamedTuple):
@@ -60,7 +67,8 @@ def least_stable_leg(scenario: Scenario, apply: Apply) -> LegStability:
         return LegStability(BOTH_LEGS, planar_robot(scenario, 0), unknown)
 
     def analysed(leg: int, name: str, robot: Scenario) -> LegStability:
-        result = _planar_stability(robot, lambda keys: planar_robot(apply(keys), leg))
+        # A rotor that is sized on one leg could be smaller than that of the other.
+        result = _planar_stability(robot, lambda keys: planar_robot(apply(keys), leg), rotors=False)
         return LegStability(name, robot, result)
 
     def rank(leg: LegStability) -> list[int]:
@@ -83,17 +91,17 @@ def stability_with_advice(scenario: Scenario, apply: Apply) -> Stability:
     """
     if scenario.has_two_legs:
         return least_stable_leg(scenario, apply).result
-    return _planar_stability(scenario, apply)._replace(redundancy=redundancy(scenario))
+    return _planar_stability(scenario, apply, rotors=True)._replace(redundancy=redundancy(scenario))
 
 
-def _planar_stability(scenario: Scenario, apply: Apply) -> Stability:
+def _planar_stability(scenario: Scenario, apply: Apply, *, rotors: bool) -> Stability:
     result = with_cut_fixes(scenario, stability(scenario), apply)
     robot, to_robot = fixed_robot(without_bus(scenario)), partial(_without_sockets, apply)
     verdicts = result.stable, result.stable_with_elections, _stable_once_fixed(result, to_robot)
     if False not in verdicts:
         return result
     with np.errstate(all="ignore"):
-        advice = _Search(robot, to_robot).run(result)
+        advice = _Search(robot, to_robot).run(result, rotors=rotors)
     if advice and scenario.bus is not None:  # The verdicts assume the delays that the bus needs.
         advice += delay_overrides(apply(advice))
     return result._replace(advice=advice)
@@ -120,20 +128,47 @@ class _Search:
     def __init__(self, scenario: Scenario, apply: Apply) -> None:
         self._scenario, self._apply, self._work = scenario, apply, 0.0
 
-    def run(self, result: Stability) -> Overrides:
+    def run(self, result: Stability, *, rotors: bool) -> Overrides:
         fallback: Overrides = ()
         for candidate in self._candidates(result):
             if not self._stable_loop(candidate):
                 continue
             fallback = fallback or (*candidate, "election.enabled=false")
-            elections = agreement(self._apply(candidate))
-            fix = () if elections is None else elections.fix
+            fix = self._agreement_fix(candidate)
             for remedy in ELECTION_REMEDIES:
                 overrides = (*candidate, *fix, *remedy)
                 if self._stable_loop(overrides) and self._stable_with_elections(overrides):
                     return overrides
+        if rotors and (overrides := self._with_rotors()):
+            return overrides
         self._work = 0.0
         return fallback if fallback and self._stable_loop(fallback) else ()
+
+    def _agreement_fix(self, overrides: Overrides) -> Overrides:
+        elections = agreement(self._apply(overrides))
+        return () if elections is None else elections.fix
+
+    def _with_rotors(self) -> Overrides:
+        """Return the smallest stabilising rotors with their gains, or nothing."""
+        self._work = 0.0
+        for gains, scenario in self._gains_for_rotors():
+            self._work = 0.0
+            for rotors in rotor_overrides(scenario):
+                candidate = (*rotors, *gains)
+                if not self._stable_loop(candidate):
+                    continue
+                overrides = (*candidate, *self._agreement_fix(candidate))
+                if self._loaded(overrides) and self._stable_with_elections(overrides):
+                    return overrides
+        return ()
+
+    def _gains_for_rotors(self) -> list[tuple[Overrides, Scenario]]:
+        """Return full gravity compensation, then body sway, each with the scenario it gives."""
+        candidates, sway = [FULL_GRAVITY], body_sway_overrides(self._scenario)
+        if (swaying := self._loaded(sway)) is not None:
+            forms = [(*sway, *form) for form in body_sway_dampings(swaying)]
+            candidates += [form for form in forms if self._loaded(form)][:1]
+        return [(gains, loaded) for gains in candidates if (loaded := self._loaded(gains))]
 
     def _candidates(self, result: Stability) -> Iterator[Overrides]:
         yield ()
@@ -146,7 +181,7 @@ class _Search:
         for timing in _timings(self._scenario):
             if timing:
                 yield timing
-            for stiffness in dict.fromkeys([(), _stiffnesses(self._scenario)]):
+            for stiffness in dict.fromkeys([(), stiffness_overrides(self._scenario)]):
                 yield from self._with_common_ratio((*timing, *stiffness))
 
     def _with_common_ratio(self, overrides: Overrides) -> Iterator[Overrides]:
@@ -220,18 +255,6 @@ def _inside(bounds: Bounds, current: float) -> float:
     if high < inf and 4.0 * low > high:
         return sqrt(low * high)
     return min(max(current, 2.0 * low), high / 2.0)
-
-
-def _stiffnesses(scenario: Scenario) -> Overrides:
-    """Set K_p and the load stiffness to m g h wherever the scenario specifies them."""
-    loads = dict(enumerate(load_stiffness_nm_rad(scenario.boards)))
-    load_modes = [board.servo.heard for board in scenario.boards]
-    kp = {i: load for i, load in loads.items() if load_modes[i] != "gains"}
-    given = {i: load for i, load in loads.items() if load_modes[i] == "nothing"}
-    return (
-        *servo_overrides(scenario, "kp_nm_rad", kp),
-        *servo_overrides(scenario, "load_stiffness_nm_rad", given),
-    )
 
 
 def _timings(scenario: Scenario) -> Iterator[Overrides]:

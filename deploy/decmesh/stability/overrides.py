@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator, Sequence
 
-from protocol.robot.gains import upright_gains
+from protocol.robot.gains import load_stiffness_nm_rad, upright_gains
 from protocol.robot.scenario import Scenario
 
 Overrides = tuple[str, ...]
@@ -22,6 +22,18 @@ def damping_overrides(scenario: Scenario, kd_nm_s_rad: dict[int, float]) -> Iter
             *servo_overrides(scenario, "kd_s", ratios),
             *servo_overrides(scenario, "kd_nm_s_rad", absolute),
         )
+
+
+def stiffness_overrides(scenario: Scenario) -> Overrides:
+    """Set K_p and the load stiffness to m g h wherever the scenario specifies them."""
+    loads = dict(enumerate(load_stiffness_nm_rad(scenario.boards)))
+    load_modes = [board.servo.heard for board in scenario.boards]
+    kp = {i: load for i, load in loads.items() if load_modes[i] != "gains"}
+    given = {i: load for i, load in loads.items() if load_modes[i] == "nothing"}
+    return (
+        *servo_overrides(scenario, "kp_nm_rad", kp),
+        *servo_overrides(scenario, "load_stiffness_nm_rad", given),
+    )
 
 
 def servo_overrides(scenario: Scenario, key: str, values: dict[int, float]) -> Overrides:
