@@ -36,6 +36,10 @@ from protocol.robot.modules import Attach
 PROGRESS_LINES = 5
 """Without a terminal, progress is printed as this many lines at most."""
 COMMENT_COLUMNS = 98
+BEYOND_GAINS = (
+    "Tuning changes only gains. For an unstable robot, decmesh check also tries shorter delays and"
+    " heavier rotors (a change of hardware)."
+)
 
 
 class Verdicts(NamedTuple):
@@ -168,6 +172,8 @@ def print_written(file: Path, verdicts: Verdicts, *, was_tuned: bool) -> None:
     """Print the verdicts on a new scenario file, and the command to run next."""
     for line in _verdict_lines(verdicts):
         _print(line)
+    if was_tuned and verdicts.written.status == "fail" and not verdicts.two_legs:
+        _print(BEYOND_GAINS)
     command = "run" if verdicts.written.stands else "check" if was_tuned else "tune"
     _print(f"Wrote {file}. Next: decmesh {command} {quote_path(file)}")
 

@@ -8,6 +8,8 @@ from protocol.process.shell import set_options
 from protocol.robot.scenario import Scenario
 
 NAMES_MAX = 32
+ALIKE_LINKS_MAX = 5
+"""More links with the same unremarkable result are counted, not listed."""
 
 
 def redundancy_warnings(scenario: Scenario, result: Redundancy | None) -> Iterator[str]:
@@ -48,7 +50,10 @@ def bridge_lines(scenario: Scenario, result: Redundancy | None) -> Iterator[str]
         return
     if result.dead_links:
         yield f"links that are permanently down: {', '.join(result.dead_links)}"
-    if result.bridges:
+    is_tree = not (scenario.spare_links or scenario.has_two_legs)
+    if is_tree and len(result.bridges) > ALIKE_LINKS_MAX:
+        yield f"links whose loss splits the network: all {len(result.bridges)}"
+    elif result.bridges:
         more = len(result.bridges) - NAMES_MAX
         names = ", ".join(result.bridges[:NAMES_MAX]) + f" and {more} more" * (more > 0)
         yield f"links whose loss splits the network: {names}"

@@ -7,17 +7,26 @@ from rich import box
 from rich.table import Table
 
 from decmesh.stability.cuts import OSCILLATION_MIN_HZ, CutStability
+from decmesh.stability.redundancy_text import ALIKE_LINKS_MAX
+from decmesh.stability.rotor_advice import changes_rotors
 from decmesh.stability.stability import Bounds, JointStability, ModuleStability, Stability
 from decmesh.tabular.confidence import bound_text
 from protocol.process.shell import set_options
 from protocol.robot.gains import upright_gains
 from protocol.robot.hardware import ServoGains
-from protocol.robot.scenario import BoardSettings, Scenario
+from protocol.robot.occupancy import fixed_robot
+from protocol.robot.scenario import BoardSettings, Controls, Scenario
 
 LOG_2 = log(2.0)
 NO_VALUE = "—"
 THOUSAND = 1000.0
 TITLES = ("Joint", "K_d", "stable K_d", "stable gain factor", "delay", "max delay")
+HUMANOID_JOINTS_MAX = 6
+"""The pitch joints in a line from a humanoid's foot to its head: three in the leg, three above."""
+ROTOR_NOTE = (
+    "the advice below is a change of hardware: armature_kg_m2 is a motor's rotor inertia times its"
+    " gear ratio squared"
+)
 
 
 def verdict(scenario: Scenario, result: Stability) -> str:
@@ -86,6 +95,8 @@ def failures(scenario: Scenario, result: Stability) -> list[str]:
 
 def scope_note(scenario: Scenario, legs: str) -> str:
     """Return what the planar verdicts cover; `legs` names the legs that were analysed."""
+    if _is_chain(scenario):
+        return "scope: the verdicts cover motion in one plane"
     if not scenario.has_two_legs:
         return (
             "scope: the verdicts assume that both legs fail alike; for a fault in one leg, use"
@@ -95,6 +106,18 @@ def scope_note(scenario: Scenario, legs: str) -> str:
         f"scope: margins and cuts are those of the planar robot with the boards of {legs}, and the"
         " sideways test has no faults except link delays; decmesh stress tests faults of one side"
         " and of the holders"
+    )
+
+
+def _is_chain(scenario: Scenario) -> bool:
+    """Return whether the body is a line of modules that does not represent a pair of legs."""
+    if scenario.has_two_legs or not (robot := fixed_robot(scenario)).structure.is_line:
+        return False
+    segments = {(board.link.mass_kg, board.link.length_m) for board in robot.boards}
+    return (
+        len(robot.boards) > HUMANOID_JOINTS_MAX
+        or len(segments) == 1
+        or all(board.controls is Controls.BODY_SWAY for board in robot.boards)
     )
 
 
@@ -131,7 +154,8 @@ def brake_notes(scenario: Scenario) -> list[str]:
 def advice_lines(result: Stability) -> list[str]:
     """Return the advice for an unstable scenario."""
     if result.advice:
-        return [f"verified to be valid and stable: {set_options(result.advice)}"]
+        notes = [ROTOR_NOTE] if changes_rotors(result.advice) else []
+        return [*notes, f"verified to be valid and stable: {set_options(result.advice)}"]
     if _fails_sideways(result):
         remedies = "straighten the knees, widen the stance or strengthen the roll joints"
         return [f"no stabilising change was found; run decmesh tune, or {remedies}"]
@@ -330,12 +354,18 @@ def cut_lines(scenario: Scenario, result: Stability) -> list[str]:
             fixes.setdefault(cut.fix, []).append(name)
     lines = [f"with one link cut ({scenario.failsafe.mode} mode): {_tally(named)}"]
     lines += [f"  {name}: {cut_growth(cut)}" for name, cut in unstable]
-    lines += [f"  {', '.join(names)}: not analysed: {why}" for why, names in skipped.items()]
+    lines += [f"  {_abridged(names)}: not analysed: {why}" for why, names in skipped.items()]
     for fix, names in fixes.items():
         which = "" if len(fixes) == 1 else f"{', '.join(names)}: "
         found = f"verified fix: {set_options(fix)}" if fix else "no stabilising change was found"
         lines.append(f"  {which}{found}")
     return lines
+
+
+def _abridged(links: list[str]) -> str:
+    if len(links) > ALIKE_LINKS_MAX:
+        return f"{links[0]} and {len(links) - 1} more"
+    return ", ".join(links)
 
 
 def _tally(named: list[tuple[str, CutStability]]) -> str:
