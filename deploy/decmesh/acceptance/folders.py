@@ -9,12 +9,15 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
+from decmesh.scenario.chain.expansion import is_chain
 from decmesh.scenario.reading import available, read_layers, read_toml
 from protocol.robot.scenario import ScenarioError
 
 ROBOT_KEYS: dict[str, tuple[type, ...]] = {"extends": (str,), "board": (list, dict)}
-"""A complete scenario has one of these keys, with a value of this type."""
+"""A complete scenario has `body.modules`, or one of these keys with a value of this type."""
 TEST_KEYS = frozenset({"require", "tolerate", "event"})
+FOLDER_FIRST = frozenset({"chain"})
+"""Built-in names that are newer than `test DIR`. A user's folder of scenarios keeps such a name."""
 
 
 def scenario_names(name: str, on_note: Callable[[str], object]) -> list[str]:
@@ -26,7 +29,7 @@ def scenario_names(name: str, on_note: Callable[[str], object]) -> list[str]:
     folder = Path(name)
     if not (name and _is_folder(folder)):
         return [name]
-    if name in available(emulated=True):
+    if name in available(emulated=True) and name not in FOLDER_FIRST:
         on_note(f"{name} is a built-in scenario; to test the folder, write ./{name}")
         return [name]
     files = _toml_files(folder)
@@ -35,11 +38,16 @@ def scenario_names(name: str, on_note: Callable[[str], object]) -> list[str]:
         file for file in files if _is_scenario(file, is_base=os.path.realpath(file) in bases)
     ]
     others = ", ".join(file.name for file in files if file not in scenarios)
+    if name in FOLDER_FIRST:
+        if not scenarios:
+            on_note(f"the folder {name} has no scenario files; testing the built-in scenario")
+            return [name]
+        on_note(f"testing the folder {name}, and not the built-in scenario of that name")
     if not scenarios:
         skipped = f" (skipped: {others})" if others else ""
         raise ScenarioError(
             f"{name}: no scenario file is directly in this folder{skipped}; name a folder with TOML"
-            " files that have extends or [[board]]"
+            " files that have extends, body.modules or [[board]]"
         )
     if others:
         on_note(f"{name}: skipped TOML files that are hidden or not scenarios: {others}")
@@ -78,4 +86,4 @@ def _is_scenario(file: Path, *, is_base: bool) -> bool:
     if tables is None:  # Loading it reports the error.
         return True
     has_robot = any(isinstance(tables.get(key), kind) for key, kind in ROBOT_KEYS.items())
-    return has_robot or not (is_base or TEST_KEYS.isdisjoint(tables))
+    return has_robot or is_chain(tables) or not (is_base or TEST_KEYS.isdisjoint(tables))

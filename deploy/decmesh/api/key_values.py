@@ -8,6 +8,8 @@ from typing import Any, get_args
 from pydantic import AliasChoices, BaseModel
 
 from decmesh.scenario.automatic_rounds import has_automatic_rounds
+from decmesh.scenario.chain.timing import written_out
+from decmesh.scenario.hop_defaults import with_hop_defaults
 from decmesh.scenario.key_completion import tables_in
 from decmesh.scenario.link_names import directed_pairs
 from decmesh.scenario.messages.key_suggestions import unknown_key
@@ -87,6 +89,8 @@ def _values(tables: Tree, marked: Tree, path: KeyPath, resolve: Resolve) -> list
             return [resolve(deepcopy(tables)).election.rounds]
         case ("run", "engine") if _value(tables, ("body", "legs")) != 1:
             return ["mujoco"]
+        case ("run" | "election", _) | ("board", int(), "lumped_delay_ms"):
+            return [_value(with_hop_defaults(written_out(tables)), path)]
     return [_value(tables, path)]
 
 

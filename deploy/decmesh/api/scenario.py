@@ -12,13 +12,15 @@ from decmesh.api.key_values import key_value
 from decmesh.api.notes import WARNED, log_note, show_notes, warn_at_call
 from decmesh.atomic_file import atomic_text
 from decmesh.metrics.judging.requirements import check_requirements
+from decmesh.scenario.chain.expansion import MODULES_KEY, ChainBoards, is_chain
 from decmesh.scenario.messages.key_suggestions import unknown_key
 from decmesh.scenario.messages.replaced_lists import LISTS, Layers
 from decmesh.scenario.notes import board_notes
 from decmesh.scenario.prepare import Draft, Prepared, prepare, read_draft
-from decmesh.scenario.reading import SCENARIOS, WrittenScenario
+from decmesh.scenario.reading import SCENARIOS, WrittenScenario, extended
 from decmesh.scenario.saved_paths import with_class_objects, with_saved_paths
 from decmesh.scenario.settings import KeyPathError, joints_of, put
+from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.user_code.class_objects import replace_classes, require_importable
 from decmesh.scenario.uses import CHECK, INSPECT, Topic, Use, run_use
 from decmesh.scenario.writing import inline, scenario_text
@@ -80,6 +82,7 @@ class EditableScenario:
         """
         if isinstance(source, Mapping):
             self._file, self.tables, self._folders = None, _to_toml_types(source), [Path()]
+            self.tables = _with_generated_boards(self.tables)
             _note_unapplied_base(self.tables)
         else:
             (self._file, self.tables, self._folders), self._layers, _ = read_draft(fspath(source))
@@ -90,7 +93,7 @@ class EditableScenario:
                     warn_at_call(note)
         self._assigned: tuple[str, ...] = ()
         self._loaded_lists = {key: self.tables[key] for key in LISTS if key in self.tables}
-        for key, value in (changes or {}).items():
+        for key, value in _size_first(changes or {}):
             self[key] = value
 
     def __getitem__(self, key: str) -> Any:
@@ -136,7 +139,7 @@ class EditableScenario:
         """
         other = copy(self)
         other.tables, other._loaded_lists = deepcopy((self.tables, dict(self._loaded_lists)))  # noqa: SLF001
-        for key, value in changes.items():
+        for key, value in _size_first(changes):
             other[key] = value
         return other
 
@@ -209,6 +212,19 @@ class EditableScenario:
         with atomic_text(file.resolve()) as output:
             output.write(scenario_text(tables, base, file.parent, by_joint=True))
         return file
+
+
+def _size_first(changes: Changes) -> list[tuple[str, Any]]:
+    """Move `body.modules` to the front, because it decides which boards the others can name."""
+    return sorted(changes.items(), key=lambda change: change[0] != MODULES_KEY)
+
+
+def _with_generated_boards(tables: dict[str, Any]) -> dict[str, Any]:
+    """Expand `body.modules` in a mapping, as in a file. Raises `ScenarioError`."""
+    try:
+        return extended({}, tables) if is_chain(tables) else tables
+    except ResolutionError as error:
+        raise ScenarioError(f"{UNNAMED}: {error}") from error
 
 
 def _note_unapplied_base(tables: dict[str, Any]) -> None:
@@ -302,6 +318,8 @@ def _to_toml_types(value: Any) -> Any:
     """Convert a value to plain TOML types. Paths and numpy values are converted too."""
     if isinstance(value, Mapping):
         return {str(key): _to_toml_types(item) for key, item in value.items()}
+    if isinstance(value, ChainBoards):  # A plain list would count as hand-written.
+        return deepcopy(value)
     if isinstance(value, list | tuple):
         return [_to_toml_types(item) for item in value]
     if isinstance(value, PathLike):

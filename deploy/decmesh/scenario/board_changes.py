@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from copy import deepcopy
 from typing import Any
 
+from decmesh.scenario.chain.expansion import ChainBoards
 from decmesh.scenario.settings import WILDCARD, KeyPathError, board_paths, joints_of, put_at
 from decmesh.scenario.ticks import ResolutionError
 
@@ -38,7 +39,20 @@ def with_changed_boards(tree: Tree, changes: Tree) -> Tree:
                 place = ".".join([BOARD, name, *keys])
                 advice = str(error) or "; the inherited value is not a table, so replace it whole"
                 raise ResolutionError(f"{place}: unknown key{advice}") from error
+            _record_for_chain(changed, None if name == WILDCARD else boards, keys, value)
     return changed
+
+
+def _record_for_chain(
+    tree: Tree, paths: list[list[str]] | None, keys: list[str], value: Any
+) -> None:
+    """Keep a change of generated boards for other sizes. Without `paths`, it concerns all."""
+    if not isinstance(boards := tree[BOARD], ChainBoards):
+        return
+    for index in [None] if paths is None else [int(path[1]) % len(boards) for path in paths]:
+        # An empty table only creates a missing one.
+        if value != {} or (keys, {}) in leaves(boards[index or 0]):
+            boards.record(index, keys)
 
 
 def reject_without_base(changes: Tree) -> None:

@@ -16,6 +16,7 @@ from decmesh.scenario.board_changes import (
     reject_without_base,
     with_changed_boards,
 )
+from decmesh.scenario.chain.expansion import ChainBoards, expand_chain, is_chain
 from decmesh.scenario.formats import CURRENT_FORMAT, inherited_format, supported_format
 from decmesh.scenario.messages.pasted_text import parse_pasted, plain_syntax, with_character_hints
 from decmesh.scenario.settings import (
@@ -121,13 +122,14 @@ def _read(
     tree = with_trace_paths(tree, path.parent.resolve().joinpath)
     on_file(path, tree)
     try:
-        if not isinstance(base_name, str):
-            if base_name is None:
-                reject_without_base(changes_in(tree) or {})
-            tie_programs(tree, {}, path.parent, folders)
-            return tree
-        base = _read(_base_path(path, base_name, depth=len(folders)), folders, on_file)
+        base: dict[str, Any] = {}
+        if isinstance(base_name, str):
+            base = _read(_base_path(path, base_name, depth=len(folders)), folders, on_file)
+        elif base_name is None and not is_chain(tree):
+            reject_without_base(changes_in(tree) or {})
         tie_programs(tree, base, path.parent, folders)
+        if not (isinstance(base_name, str) or is_chain(tree)):
+            return tree
         complete = extended(base, tree)
     except ResolutionError as error:
         raise ScenarioError(f"{path}: {error}") from error
@@ -143,6 +145,8 @@ def resolve_paths(tree: dict[str, Any], folder: Path) -> None:
     resolve_firmware_paths(tree, folder)
     resolve_compiled_paths(tree, folder)
     resolve_class_folders(tree, folder)
+    if isinstance(boards := tree.get(BOARD), ChainBoards):
+        resolve_paths({BOARD: [change.table for change in boards.changes]}, folder)
 
 
 def _base_path(path: Path, base_name: str, *, depth: int) -> Path:
@@ -202,13 +206,18 @@ def explain_error(error: Exception, path: Path) -> str:
 def extended(base: dict[str, Any], extension: dict[str, Any]) -> dict[str, Any]:
     """Merge a file into the one it extends, keeping the format that applies to the boards.
 
-    Raises `ResolutionError` if it changes a board that the base does not have.
+    Raises `ResolutionError` if it changes a board that the base does not have, or for an invalid
+    `body.modules`.
     """
-    if (changes := changes_in(extension)) is None:
-        tree = merged(base, extension)
-    else:
-        others = {key: value for key, value in extension.items() if key != BOARD}
-        tree = with_changed_boards(merged(base, others), changes)
+    if is_chain(base) and not isinstance(base.get(BOARD), list):
+        base = extended({}, base)  # The own tables of a first file.
+    changes = changes_in(extension)
+    others = {key: value for key, value in extension.items() if key != BOARD or changes is None}
+    expand_chain(tree := merged(base, others))
+    if "socket" in extension:  # It is written for the new size.
+        tree["socket"] = extension["socket"]
+    if changes is not None:
+        tree = with_changed_boards(tree, changes)
         _check_format(changes, extension.get("format"), inherited_format(base, extension))
     if isinstance(extension.get("election"), dict):
         drop_replaced_protocol(tree["election"], extension["election"])

@@ -9,7 +9,7 @@
 import os
 import site
 from collections.abc import Iterator, Sequence
-from copy import deepcopy
+from copy import copy, deepcopy
 from pathlib import Path
 from typing import Any
 
@@ -105,7 +105,9 @@ def with_saved_paths(tree: Tree, folder: Path) -> tuple[Tree, list[str]]:
         if isinstance(written, dict):
             return {key: chosen(written[key], from_script[key], from_file[key]) for key in written}
         if isinstance(written, list):
-            return list(map(chosen, written, from_script, from_file))
+            entries = copy(written)  # Generated boards keep their type.
+            entries[:] = map(chosen, written, from_script, from_file)
+            return entries
         if not isinstance(written, str) or from_script == from_file:
             return written
         script_target, file_target = _target(from_script), _target(from_file)

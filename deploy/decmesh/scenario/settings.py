@@ -21,8 +21,10 @@ from contextlib import suppress
 from copy import deepcopy
 from typing import Any
 
+from decmesh.scenario.chain.expansion import MODULES_KEY, ChainBoards, expand_chain
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.messages.pasted_text import INVISIBLE, plain_syntax
+from decmesh.scenario.ticks import ResolutionError
 from protocol.robot.biped import PITCH_JOINTS
 
 WILDCARD = "*"
@@ -50,7 +52,7 @@ class KeyPathError(LookupError):
 
 def in_applicable_order(settings: Sequence[str]) -> list[str]:
     """Move those settings to the front that decide which boards the others can name."""
-    first = ["body.legs", "body.others"]
+    first = [MODULES_KEY, "body.legs", "body.others"]
     keys = {setting: setting.partition("=")[0].strip() for setting in settings}
     return sorted(settings, key=lambda setting: [*first, keys[setting]].index(keys[setting]))
 
@@ -124,14 +126,30 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
             entry = {LINK: ALL_LINKS if name == WILDCARD else name, parameter: value}
             tree.setdefault(LINK, []).append(entry)
         else:
-            for container, last in _targets(tree, [first, *inner]):
-                container[last] = deepcopy(value) if isinstance(value, dict | list) else value
-            if first == "election" and len(inner) == 1:
-                drop_replaced_protocol(tree[first], inner)
+            _assign(tree, [first, *inner], value)
     except KeyPathError:
         raise
     except (IndexError, ValueError, TypeError, AttributeError) as error:
         raise KeyPathError from error
+
+
+def _assign(tree: dict[str, Any], path: list[str], value: Any) -> None:
+    """Set a value at a stored path, and update the tables that depend on it."""
+    boards, changed = tree.get("board"), list[int | None]()
+    if isinstance(boards, ChainBoards) and path[0] == "board" and path[2:]:
+        indices = (index % len(boards) for index in _entries(boards, path[1], "board"))
+        changed += [None] if path[1] == WILDCARD else indices
+    for container, last in _targets(tree, path):
+        container[last] = deepcopy(value) if isinstance(value, dict | list) else value
+    match path:
+        case ["board", _, *keys] if isinstance(boards, ChainBoards):
+            for index in changed:
+                boards.record(index, keys)
+        case ["body"] | ["body", "modules"]:
+            with suppress(ResolutionError):  # Resolving reports it, with the other errors.
+                expand_chain(tree)
+        case ["election", key]:
+            drop_replaced_protocol(tree["election"], [key])
 
 
 def board_paths(tree: dict[str, Any], name: str) -> list[list[str]]:
@@ -203,7 +221,7 @@ def _check_body_key(tree: dict[str, Any], path: list[str]) -> None:
     match path:
         case ["board", *_] if not _has_two_legs(tree):
             raise KeyPathError("; the key of one side or of a holder needs body.legs=2")
-        case [name, *_] if name != "legs" and not _has_two_legs(tree):
+        case [name, *_] if name not in ("legs", "modules") and not _has_two_legs(tree):
             raise KeyPathError("; the keys of the 3D body need body.legs=2")
         case ["board", joint, *_] if tree["body"].get("others") == "rigid":
             if joint.partition("_")[2] not in PITCH_JOINTS:

@@ -10,6 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from decmesh.scenario.board_changes import BOARD
+from decmesh.scenario.chain.expansion import is_chain
+from decmesh.scenario.chain.timing import written_out
 from decmesh.scenario.formats import CURRENT_FORMAT
 from decmesh.scenario.key_units import USER_TABLES
 from decmesh.scenario.reading import SCENARIOS, extended, read_scenario
@@ -47,14 +49,29 @@ def scenario_text(
 
     if base is not None:
         wanted = with_same_files(complete, folders, [folder, *folders])
-        changed = version | differences(wanted, base_tables)
-        short = [_with_boards_by_joint(changed, wanted, base_tables)] if by_joint else []
-        for extension in (*short, changed):
+        for changed in _extensions(wanted, base_tables, by_joint=by_joint):
             with suppress(ResolutionError):
-                if extended(base_tables, extension) == wanted:
+                if extended(base_tables, extension := version | changed) == wanted:
                     return text({EXTENDS: _extends_value(base, folder), **extension})
     # An extending file cannot remove a key.
+    with suppress(ResolutionError):  # Invalid tables are saved as they are.
+        complete = written_out(complete)
     return text(with_same_files(complete, folders, [folder]))
+
+
+def _extensions(
+    tables: dict[str, Any], base: dict[str, Any], *, by_joint: bool
+) -> Iterator[dict[str, Any]]:
+    """Yield the candidates for a file that turns `base` into `tables`, the preferred one first."""
+    if is_chain(tables):  # It cannot list its boards, so compare them with those of its size.
+        with suppress(ResolutionError):
+            base = extended(base, {"body": tables["body"]}) | {"body": base.get("body")}
+    changed = differences(tables, base)
+    named = _with_boards_by_joint(changed, tables, base)
+    if not is_chain(tables):
+        yield from (named, changed) if by_joint else (changed,)
+    elif not isinstance(named.get(BOARD), list):
+        yield named
 
 
 def _with_boards_by_joint(

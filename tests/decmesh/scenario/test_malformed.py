@@ -56,7 +56,8 @@ def test_a_malformed_file_is_rejected_quickly(tmp_path: Path, text: str, line: s
 
 def test_the_number_of_reported_errors_is_limited(tmp_path: Path) -> None:
     path = tmp_path / "evil.toml"
-    path.write_text(boards(200).replace("1.0", "-1.0"), encoding="utf-8")
+    unknown_keys = "".join(f"key_{number} = 1\n" for number in range(200))
+    path.write_text(unknown_keys + boards(1), encoding="utf-8")
     with pytest.raises(ScenarioError) as caught:
         load(str(path))
     *_, last = lines = str(caught.value).splitlines()

@@ -193,11 +193,15 @@ def _duration_notes(
     """Yield a note if `--duration` takes time from the scenario's events to show their effect."""
     for flag, text, _, seconds in shortcuts:
         if flag == "--duration" and written_events(scenario):
+            from decmesh.scenario.chain.design import duration_s
+            from decmesh.scenario.chain.expansion import is_chain
             from decmesh.scenario.reading import read_scenario
             from decmesh.scenario.schema.tables import RunTable
 
             default_s = RunTable.model_fields["duration_s"].default
-            own_s = read_scenario(source).tree.get("run", {}).get("duration_s", default_s)
+            if is_chain(tree := read_scenario(source).tree):
+                default_s = duration_s(len(scenario.built_in))
+            own_s = tree.get("run", {}).get("duration_s", default_s)
             if isinstance(own_s, int | float) and seconds < own_s:
                 yield f"{flag} {text} ends the run before the scenario's own {own_s:g} s"
 

@@ -1,9 +1,10 @@
-"""The `[body]` table: the number of legs, and the 3D body of a robot with two."""
+"""The `[body]` table: the number of legs or modules, and the 3D body of a robot with two."""
 
 from typing import Annotated, Any, Literal, Self
 
 from pydantic import Field, StringConstraints, model_validator
 
+from decmesh.scenario.chain.design import MODULES_MAX
 from decmesh.scenario.schema.strict_table import StrictTable
 from protocol.robot.biped import (
     HINGES_MAX,
@@ -61,8 +62,10 @@ Hinges = Annotated[list[HingeTable], Field(max_length=HINGES_MAX)]
 
 
 class BodyTable(StrictTable):
-    """One planar leg, or [two legs in 3D](../your-robot.md#two-legs)."""
+    """One planar leg, a chain of modules, or [two legs in 3D](../your-robot.md#two-legs)."""
 
+    modules: Annotated[int, Field(ge=1, le=MODULES_MAX)] | None = None
+    """Generates a [chain](scenarios.md#chains) of this many boards, in place of `[[board]]`."""
     legs: Literal[1, 2] = 1
     """With 2, each leg is the chain of the three boards and carries half of the upper body."""
     others: Literal["boards", "rigid"] = "boards"

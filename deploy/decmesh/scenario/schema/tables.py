@@ -194,6 +194,7 @@ class ElectionTable(StrictTable):
     A wireless election gets six rounds per board, or one each for up to three boards in range of
     each other. Both are multiplied by `bus.every_ticks`, as far as they fit into an epoch.
     With spare links, the default and "auto" suffice after any one cut or unplugged board.
+    The default [grows](scenarios.md#defaults-for-many-hops) if the network has more hops.
     """
     disabled_holds: Literal["controlled-variable", "link-orientation"] = "controlled-variable"
     """The quantity that a disabled board holds constant."""
@@ -293,7 +294,8 @@ class BoardTable(StrictTable, BoardHardware):
     Default: the previous board, or the ground for the first board.
     """
     lumped_delay_ms: Annotated[float, Field(ge=0, le=10_000)] = 10.0
-    """Age of the samples that the servo uses; whole ticks, at least one per hop to the top."""
+    """Age of the samples that the servo uses; whole ticks, at least one per hop to the top.
+    The default [grows](scenarios.md#defaults-for-many-hops) if the top is too far away."""
     controller: ControllerReference | None = None
     """Custom control law: a Python class, e.g. my_module:MyServo, or a function in
     [C or C++](firmware.md#controllers-in-c), e.g. servo.c:torque_nm. Default: the

@@ -16,6 +16,7 @@ from copy import deepcopy
 from functools import lru_cache
 from typing import Any
 
+from decmesh.scenario.chain.expansion import MODULES_KEY
 from decmesh.scenario.notes import key_notes
 from decmesh.scenario.settings import (
     ALL_LINKS,
@@ -51,7 +52,7 @@ class SettingOrder:
         with suppress(ScenarioError, RecursionError):  # Loading a run reports the error.
             self._written = written(source).tree
             self._tree = deepcopy(self._written)
-            for setting in settings:
+            for setting in sorted(settings, key=lambda text: not text.startswith(MODULES_KEY)):
                 list(apply_setting(self._tree, setting))
 
     def for_point(self, point: Point) -> list[str]:

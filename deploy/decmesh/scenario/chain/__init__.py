@@ -1,0 +1,1 @@
+"""The robot of equal modules that `body.modules` generates."""
