@@ -7,6 +7,7 @@ import pytest
 
 from decmesh.launch.twin import run_twin
 from decmesh.scenario.load import load
+from tests import commands
 from tests.decmesh.bodies.robot_import import models
 from tests.docs.documents import (
     CHAPTERS,
@@ -87,4 +88,27 @@ def test_scenario_example_prints_the_documented_output(tmp_path: Path) -> None:
 
 def test_stability_example_prints_the_documented_output(tmp_path: Path) -> None:
     example = next(b for b in blocks(CHAPTERS / "reference/bodies.md") if b.kind == "console")
+    check_session(example, tmp_path)
+
+
+@pytest.mark.parametrize("modules", [1, 5, 14])
+def test_a_chain_passes_with_loss_an_outage_and_the_module_of_the_guide(modules, tmp_path):
+    (module,) = (block.text for block in shown("Any number of modules") if block.kind == "toml")
+    (tmp_path / "tip.toml").write_text(module)
+    middle = f"j{(modules + 1) // 2}"
+    faults = {
+        "none": "",
+        "loss": 'link = [{link="all", loss=0.1}]' * (modules > 1),
+        "outage": f'event = [{{at_s=2, do="unplug", joint="{middle}", duration_s=0.5}}]',
+        "module": 'event = [{at_s=2, do="plug", joint="top", module="tip.toml"}]',
+    }
+    for name, text in faults.items():
+        (tmp_path / f"{name}.toml").write_text(f"body.modules = {modules}\n{text}")
+    result = commands.decmesh("test", ".", cwd=tmp_path, timeout_s=900)
+    assert result.returncode == 0, result.stdout
+    assert "4 passed" in result.stdout
+
+
+def test_the_chain_prints_the_documented_output(tmp_path):
+    (example,) = (block for block in blocks(GUIDE) if "$ decmesh run chain" in block.text)
     check_session(example, tmp_path)

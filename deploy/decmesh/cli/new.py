@@ -1,7 +1,8 @@
-"""`decmesh new`: create a scenario of a human body from anthropometric tables."""
+"""`decmesh new`: create a scenario of a human body, or of a chain of equal modules."""
 
+import re
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -11,9 +12,14 @@ from decmesh.cli.options.parts_option import PartsName, PartsOption
 from decmesh.cli.options.pose_option import KneeBendOption
 from decmesh.cli.terminal import JsonOption, print_json
 from decmesh.failure import FailedError
+from decmesh.scenario.chain.design import MODULES_MAX
 from decmesh.scenario.specification import commented_claims
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.biped import PITCH_JOINTS
+
+if TYPE_CHECKING:
+    from decmesh.cli.tuning import Verdicts
+    from decmesh.tuning.tune import TuningResult
 
 MASS_KG, STATURE_M = 80.0, 1.80
 """The default body."""
@@ -24,6 +30,17 @@ NO_CLAIM = """
 """
 
 MASS_KG_MAX, STATURE_M_MAX = 1000.0, 10.0
+JointsOption = Annotated[
+    str,
+    typer.Option(
+        help="Comma-separated subset of ankle, knee, hip, neck. Omitted joints are rigid. A"
+        f" number from 1 to {MODULES_MAX} gives a chain of equal modules instead."
+    ),
+]
+TableOption = Annotated[
+    Source | None,
+    typer.Option(help="Anthropometric table. Default: winter, or de-leva if the body has a neck."),
+]
 
 
 def new(
@@ -33,18 +50,8 @@ def new(
     stature_m: Annotated[
         float, typer.Option("--height", min=0.1, max=STATURE_M_MAX, help="Body height in m.")
     ] = STATURE_M,
-    joints: Annotated[
-        str,
-        typer.Option(
-            help="Comma-separated subset of ankle, knee, hip, neck. Omitted joints are rigid."
-        ),
-    ] = "ankle,knee,hip",
-    table: Annotated[
-        Source | None,
-        typer.Option(
-            help="Anthropometric table. Default: winter, or de-leva if the body has a neck."
-        ),
-    ] = None,
+    joints: JointsOption = "ankle,knee,hip",
+    table: TableOption = None,
     tune: Annotated[
         bool, typer.Option("--tune", help="Tune the servo gains, as decmesh tune does.")
     ] = False,
@@ -58,7 +65,7 @@ def new(
     others: OthersOption = None,
     knee_bend_deg: KneeBendOption = None,
 ) -> None:
-    """Create a scenario for a human body of a given mass and height.
+    """Create a scenario for a human body or a chain, of a given mass and height.
 
     The scenario sets no K_p: each board derives its gains from the mass above
     its joint, as reported by its neighbours. The sole is scaled to the body,
@@ -72,6 +79,14 @@ def new(
     Example: decmesh new --mass 80 --height 1.80 --joints ankle,knee,hip,neck
     """
     others = roll_and_yaw(legs, others)
+    if re.fullmatch(r"\s*[-+]?[0-9]{1,9}\s*", joints):
+        _check_chain(
+            int(joints), {"--table": table, "--legs": others, "--knee-bend": knee_bend_deg}
+        )
+        _create_chain(
+            file, mass_kg, stature_m, int(joints), parts=parts, tune=tune, as_json=as_json
+        )
+        return
     _create(
         file,
         mass_kg,
@@ -141,13 +156,61 @@ def _create(
     claims = commented_claims(has_links=len(joints) > 1, is_tested=is_default)
     can_chatter = parts == "typical" and (others is not None or set(joints) == {"ankle", "neck"})
     tuning.write_new(file, text + (NO_CLAIM if can_chatter else claims))
-    if as_json:
-        facts = {"scenario": file, "table": source, "links": [link._asdict() for link in links]}
+    facts = {"table": source, "links": [link._asdict() for link in links]}
+    _report(file, facts if as_json else None, result, verdicts)
+
+
+def _check_chain(modules: int, human_options: dict[str, object]) -> None:
+    if not 1 <= modules <= MODULES_MAX:
+        line = f"--joints {modules}: invalid size; use 1 to {MODULES_MAX}, or a list of names"
+        raise FailedError(ExitCode.BAD_INPUT, line)
+    for option, value in human_options.items():
+        if value is not None:
+            line = f"--joints {modules}: {option} needs a human body; omit it, or name the joints"
+            raise FailedError(ExitCode.BAD_INPUT, line)
+
+
+def _create_chain(
+    file: Path,
+    mass_kg: float,
+    height_m: float,
+    modules: int,
+    *,
+    parts: PartsName,
+    tune: bool,
+    as_json: bool,
+) -> None:
+    from decmesh.bodies.chain_file import chain_text, scaled_chain, segment_facts
+    from decmesh.cli import tuning
+
+    tuning.require_new(file)
+    tables = scaled_chain(modules, mass_kg, height_m, parts)
+    text = chain_text(tables)
+    result = tuning.tune_with_progress(tuning.parse_generated(text, file)) if tune else None
+    if result is None:
+        verdicts = tuning.verify(text, file)
+    else:
+        text = f"{tuning.tuning_comment(result)}\n{chain_text(result.tree)}"
+        verdicts = tuning.tuned_verdicts(result)
+    tuning.write_new(file, text + commented_claims(has_links=modules > 1))
+    _report(
+        file, {"table": None, "links": segment_facts(tables)} if as_json else None, result, verdicts
+    )
+
+
+def _report(
+    file: Path, facts: dict[str, Any] | None, result: "TuningResult | None", verdicts: "Verdicts"
+) -> None:
+    """Print the verdicts on a written file, as JSON if there are `facts`, and set the exit code."""
+    from decmesh.cli import tuning
+
+    tune = result is not None
+    if facts is not None:
         tuning_json = None if result is None else tuning.tuning_facts(result)
-        print_json({**facts, "tuning": tuning_json, **verdicts.facts()})
+        print_json({"scenario": file, **facts, "tuning": tuning_json, **verdicts.facts()})
     else:
         if result is not None:
             tuning.print_tuning(result)
         tuning.print_written(file, verdicts, was_tuned=tune)
-    if (tune or others) and verdicts.written.fails_gate:
+    if (tune or verdicts.two_legs) and verdicts.written.fails_gate:
         raise typer.Exit(ExitCode.FELL)
