@@ -62,10 +62,10 @@ def curves(
     ]
     if in_realtime:
         plots.append(Curves("Deadlines missed", "%", boards))
+    elif len(links) > LINES_MAX:  # A subset would hide a fault on any other link.
+        plots.append(Curves("Frame loss", "%", ["worst link", "mean of all links"]))
     else:
-        link_names = [
-            f"{links[index][0]} → {links[index][1]}" for index in plotted_indices(len(links))
-        ]
+        link_names = [f"{sender} → {receiver}" for sender, receiver in links]
         plots.append(Curves("Frame loss", "%", link_names))
     if len(bus_lines) > 1:
         names = [bus_lines[index] for index in plotted_indices(len(bus_lines))]

@@ -2,7 +2,6 @@
 
 from collections import Counter
 from collections.abc import Callable, Iterator
-from dataclasses import replace
 from functools import cached_property
 from itertools import groupby
 from math import degrees
@@ -12,6 +11,7 @@ import numpy as np
 
 from decmesh.live.biped_view import biped_view, side_view
 from decmesh.live.curves import Point, curves, plotted_boards, plotted_indices, plotted_segments
+from decmesh.live.frame_loss import loss_lines, recorded_loss
 from decmesh.live.view import (
     ELECTION,
     EVENT,
@@ -31,7 +31,6 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.faults import FaultKind, link_faults
 from decmesh.metrics.injected.motor_faults import motor_intervals
 from decmesh.metrics.network.line_loads import line_loads
-from decmesh.metrics.network.link_counts import missed_share
 from decmesh.plots.decimation import (
     bin_rows,
     min_max,
@@ -54,10 +53,10 @@ from protocol.robot.modules import Attach, decode_module
 from protocol.robot.states import State
 from protocol.robot.structure import all_pairs
 
-LOSS_TICKS_MAX = 100
-"""Frame loss is averaged over at most this many ticks, so that a single loss stays visible."""
-LOSS_BINS = 100
-"""Shorter windows would turn random loss into a block of lines from 0 to 100 %."""
+WINDOW_TICKS_MAX = 100
+"""Deadline misses and bus load are averaged over at most this many ticks, so that peaks show."""
+WINDOWS = 100
+"""Shorter windows would turn random misses into a block of lines from 0 to 100 %."""
 EVENTS_MAX = 1000
 """Events of one kind are grouped if there are more than this."""
 ABSENT = "absent"
@@ -93,14 +92,15 @@ class RecordedRun:
         part = self.run.rows(rows)
         if not part.ticks:
             return []
-        window = min(bin_rows(part.ticks, LOSS_BINS), LOSS_TICKS_MAX)
-        shares = self._missed(rows, window) if self.recording.realtime else self._lost(rows, window)
+        window = min(bin_rows(part.ticks, WINDOWS), WINDOW_TICKS_MAX)
+        shares = self._missed(rows, window) if self.recording.realtime else []
         shares += self._bus_loads(rows, window)
         percent = 100.0 * np.reshape(shares, (len(shares), -(-part.ticks // window))).T
 
         def lines(block: slice) -> Floats:
             windows = np.arange(block.start, block.stop) // window
-            return np.hstack([*_motion_lines(part.rows(block)), percent[windows]])
+            lost = self._lost(slice(rows.start + block.start, rows.start + block.stop))
+            return np.hstack([*_motion_lines(part.rows(block)), lost, percent[windows]])
 
         return decimated(part, lines)
 
@@ -112,14 +112,15 @@ class RecordedRun:
         loads = line_loads(self.run, rows, window)
         return [loads[index] for index in plotted_indices(len(loads))]
 
-    def _lost(self, rows: slice, window: int) -> list[Floats]:
-        links = [
-            self.recording.links[self.pairs[index]] for index in plotted_indices(len(self.pairs))
-        ]
-        return [
-            missed_share(replace(link, sent=link.sent[rows], delivery=link.delivery[rows]), window)
-            for link in links
-        ]
+    def _lost(self, rows: slice) -> Floats:
+        """Return the lines of the loss plot, (T, lines). A realtime run has none."""
+        pairs = [] if self.recording.realtime else self.pairs
+        present = self.run.state[rows] > 0
+        percent = np.empty((len(present), len(pairs)))
+        for column, (sender, receiver) in enumerate(pairs):
+            loss = recorded_loss(self.recording.links[sender, receiver], rows)
+            percent[:, column] = np.where(present[:, sender] & present[:, receiver], loss, np.nan)
+        return loss_lines(percent)
 
     def _missed(self, rows: slice, window: int) -> list[Floats]:
         """Return each board's share of missed deadlines; a window without any repeats the last."""

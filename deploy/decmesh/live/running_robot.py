@@ -16,6 +16,7 @@ from typing import Any, Self
 from decmesh.launch.control_client import ControlClient, LiveError
 from decmesh.live.biped_view import biped_view, side_view
 from decmesh.live.curves import Point, curves, plotted_boards, plotted_indices, plotted_segments
+from decmesh.live.frame_loss import RunningLoss, ordered_links
 from decmesh.live.view import (
     EVENT,
     PROBLEM,
@@ -79,6 +80,7 @@ class RunningRobot:
         self._point_count = 0
         """The total number of points so far, including those that have been discarded."""
         self._watched_s = 0.0
+        self._loss = RunningLoss()
         self._add_status(self.status)
         self._thread = Thread(target=self._poll, name="status", daemon=True)
         self._thread.start()
@@ -155,7 +157,7 @@ class RunningRobot:
     def _add_status(self, status: RobotStatus) -> None:
         previous, self.status = self.status, status
         if status.tick != previous.tick or self._point_count == 0:
-            self._points.append(status_point(status, previous))
+            self._points.append(status_point(status, previous, self._loss))
             self._point_count += 1
 
 
@@ -164,21 +166,15 @@ def status_curves(status: RobotStatus) -> list[Curves]:
     return curves(
         status.segments,
         status.joints,
-        [(link.sender, link.receiver) for link in _links(status)],
+        [(link.sender, link.receiver) for link in ordered_links(status)],
         in_realtime=status.realtime is not None,
         bus_lines=[] if status.bus is None else [line.name for line in status.bus.lines] or ["bus"],
         two_legs=status.biped is not None,
     )
 
 
-def _links(status: RobotStatus) -> list[LinkStatus]:
-    """Return the links in the order of a recording, so that playback keeps their colours."""
-    index = {board.joint: i for i, board in enumerate(status.boards)}
-    return sorted(status.links, key=lambda link: (index[link.sender], index[link.receiver]))
-
-
-def status_point(status: RobotStatus, previous: RobotStatus) -> Point:
-    """Return the time of a status and the values of all curves at that time."""
+def status_point(status: RobotStatus, previous: RobotStatus, loss: RunningLoss) -> Point:
+    """Return the time of a status and the values of all curves at that time. Updates `loss`."""
     count, two_legs = len(status.boards), status.biped is not None
     boards = [status.boards[index] for index in plotted_boards(count, two_legs=two_legs)]
     return [
@@ -189,7 +185,7 @@ def status_point(status: RobotStatus, previous: RobotStatus) -> Point:
         *(
             _missed(status.realtime, previous.realtime)
             if status.realtime and previous.realtime
-            else _lost(status, previous)
+            else loss.update(status, previous)
         ),
         *(_bus_loads(status.bus, previous.bus) if status.bus and previous.bus else []),
     ]
@@ -221,26 +217,6 @@ def _error_deg(board: BoardStatus) -> float | None:
     if board.controlled_rad is None:
         return None
     return abs(degrees(board.controlled_rad - board.reference_rad))
-
-
-def _lost(status: RobotStatus, previous: RobotStatus) -> list[float | None]:
-    """Return each link's loss since the previous status in percent; None if a board is absent."""
-    answered, previous_answered = (
-        {board.joint: board.answered_tick for board in snapshot.boards}
-        for snapshot in (status, previous)
-    )
-    losses: list[float | None] = []
-    links, previous_links = _links(status), _links(previous)
-    for index in plotted_indices(len(links)):
-        link = links[index]
-        last, first = answered[link.receiver], previous_answered[link.receiver]
-        sending = answered[link.sender] is not None and previous_answered[link.sender] is not None
-        if not sending or last is None or first is None or last <= first:
-            losses.append(None)
-            continue
-        received = link.consumed - previous_links[index].consumed
-        losses.append(100.0 * min(max(1.0 - received / (last - first), 0.0), 1.0))
-    return losses
 
 
 def _missed(current: list[DeadlineStatus], previous: list[DeadlineStatus]) -> list[float | None]:

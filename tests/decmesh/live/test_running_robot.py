@@ -4,6 +4,7 @@ from math import cos, sin
 
 import pytest
 
+from decmesh.live.frame_loss import RunningLoss
 from decmesh.live.running_robot import status_curves, status_point, status_view
 from protocol.robot.hardware import FootSpec
 from protocol.wire.status import BusLineStatus, BusStatus, SupportStatus
@@ -19,8 +20,12 @@ def status(tick, received):
 
 
 def test_loss_is_ordered_as_in_playback_and_unknown_without_a_board():
-    previous, current = status(0, [0, 0, 0, 0]), status(8, [8, 6, 0, 0])
-    loss = zip(status_curves(current)[-1].names, status_point(current, previous)[-4:], strict=True)
+    previous, current = status(0, [0, 0, 0, 0]), status(80, [80, 60, 0, 0])
+    loss = zip(
+        status_curves(current)[-1].names,
+        status_point(current, previous, RunningLoss())[-4:],
+        strict=True,
+    )
     assert list(loss) == [
         ("ankle → knee", 25.0),
         ("knee → ankle", 0.0),
@@ -41,7 +46,10 @@ def test_each_line_has_a_load_unless_an_earlier_plant_reports_none(shares, expec
         lines = [BusLineStatus(name, share * time_s) for name, share in shares.items()]
         return robot_status(bus=BusStatus("can", 0.5, 0.5 * time_s, time_s, [], [], lines))
 
-    names, loads = status_curves(at(2))[-1].names, status_point(at(2), at(1))[-len(expected) :]
+    names, loads = (
+        status_curves(at(2))[-1].names,
+        status_point(at(2), at(1), RunningLoss())[-len(expected) :],
+    )
     assert dict(zip(names, loads, strict=True)) == expected
 
 
@@ -49,7 +57,7 @@ def test_each_line_has_a_load_unless_an_earlier_plant_reports_none(shares, expec
 def test_a_socket_has_an_angle_only_with_a_module(module, has_angle):
     socket = board_status("hip", socket=True, module=module)
     current = robot_status(boards=[board_status("ankle"), board_status("knee"), socket])
-    angles_deg = status_point(current, current)[1:4]
+    angles_deg = status_point(current, current, RunningLoss())[1:4]
     assert [angle is not None for angle in angles_deg] == [True, True, has_angle]
 
 
