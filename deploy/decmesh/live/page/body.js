@@ -1,10 +1,12 @@
 // Draws the body, its boards and its links. The drawing uses pixels, so text and lines keep their size.
 
+import { BoardMap, beside, needsMap } from "./board_map.js";
 import { BOARD_LABELS, LINK_LABELS } from "./states.js";
+import { elided } from "./strip.js";
 
 const SVG = "http://www.w3.org/2000/svg";
 const LAYERS = ["support", "leaders", "segments", "links", "boards", "labels", "marks"];
-const MARGIN = { top: 22, right: 34, bottom: 18 };
+const MARGIN = { top: 22, right: 34, rightWithMap: 16, bottom: 18 };
 const LABEL = { spacing: 15, characterWidth: 6.7, charactersMax: 14 };
 // A symbol repeats a board's state for readers who cannot tell the colours apart. They fit a radius of 6.
 const SYMBOLS = { starting: "M-2.6,0h.01M0,0h.01M2.6,0h.01", degraded: "M0,-3V.5M0,3v.01", "shut-down": "M-2.6,0H2.6", failed: "M-2,-2L2,2M2,-2L-2,2" };
@@ -52,13 +54,7 @@ function trunkHeightM(view) {
   return heightM;
 }
 
-/** Return the point that lies `offset` pixels to the right of the middle of a straight line. */
-function beside([x, y], [a, b], offset) {
-  const scale = offset / (Math.hypot(a - x, b - y) || 1);
-  return [(x + a) / 2 - (b - y) * scale, (y + b) / 2 + (a - x) * scale];
-}
-
-/** Return a curve through that point. */
+/** Return a curve whose middle lies `offset` pixels to the right of a straight line. */
 function arc(from, to, offset) {
   return `M${from}Q${beside(from, to, 2 * offset)} ${to}`;
 }
@@ -123,16 +119,38 @@ export class Drawing {
     const ends = view.segments.flatMap((segment) => [segment.start_m, segment.end_m]);
     if (!ends.flat().every(Number.isFinite)) return; // A diverged body keeps its last picture.
     this.selected = selected;
+    this.map = needsMap(view) ? new BoardMap(view.boards.map(({ joint }) => joint), this.svg.getBoundingClientRect()) : null;
     this.fit(view, view.foot ? [...ends, view.foot.heel_m, view.foot.toes_m] : ends);
     this.drawSupport(view);
     this.drawSegments(view);
+    if (this.map) this.drawMap(view);
+    else this.drawOnBody(view);
+    const [cx, cy] = this.project(view.com_m);
+    this.shape("marks", "circle", "com", { cx, cy, r: 3, class: "com" });
+  }
+
+  drawOnBody(view) {
     const joints = spread(view.segments.map((segment) => this.project(segment.start_m)), 2 * this.radius + 5);
     const positions = new Map(view.boards.map((board, i) => [board.joint, joints[i]]));
     this.drawCables(view, positions);
     this.drawBoards(view, positions);
     this.drawLabels(positions);
-    const [cx, cy] = this.project(view.com_m);
-    this.shape("marks", "circle", "com", { cx, cy, r: 3, class: "com" });
+  }
+
+  /** Draw the boards beside the body. Dots on the body mark the joints, and show which are selected. */
+  drawMap(view) {
+    const { positions, letters, labelRise, heightMin } = this.map;
+    this.svg.classList.add("mapped");
+    this.svg.parentElement.style.setProperty("--map-height", `${heightMin}px`);
+    for (const [cable, offset] of this.map.route(view.cables)) this.drawCable(cable, positions, offset);
+    this.drawBoards(view, positions);
+    const selectedEnds = view.cables.find(({ name }) => this.selected === `link:${name}`)?.ends ?? [];
+    view.boards.forEach(({ joint }, i) => {
+      const [[x, y], [cx, cy], key] = [positions.get(joint), this.project(view.segments[i].start_m), `board:${joint}`];
+      const look = this.selected === key || selectedEnds.includes(joint) ? "selected" : "";
+      setText(this.shape("labels", "text", `label ${joint}`, { x, y: y - labelRise, class: look, "data-select": key }), elided(joint, letters));
+      this.shape("marks", "circle", `joint ${joint}`, { cx, cy, r: look ? 4 : 1.3, class: `joint ${look}` });
+    });
   }
 
   /** Choose a scale at which the whole body fits beside the labels, also when it falls. */
@@ -140,14 +158,15 @@ export class Drawing {
     const { width, height } = this.svg.getBoundingClientRect();
     const [xs, ys] = [0, 1].map((axis) => points.map((point) => point[axis]));
     this.heightM = Math.max(this.heightM || trunkHeightM(view), ...ys, 0.01);
-    const [left, right] = [Math.min(...xs, -0.14 * this.heightM), Math.max(...xs, 0.2 * this.heightM)];
+    const [behind, ahead] = this.map ? [0.1, 0.12] : [0.14, 0.2];
+    const [left, right] = [Math.min(...xs, -behind * this.heightM), Math.max(...xs, ahead * this.heightM)];
     const bottom = Math.min(...ys, 0);
     this.width = width;
-    this.labelWidth = LABEL.characterWidth * Math.max(...view.boards.map((board) => shortened(board.joint).length)) + 6;
-    const room = Math.max(width - this.labelWidth - MARGIN.right, 20);
+    this.labelWidth = this.map?.width ?? LABEL.characterWidth * Math.max(...view.boards.map((board) => shortened(board.joint).length)) + 6;
+    const room = Math.max(width - this.labelWidth - (this.map ? MARGIN.rightWithMap : MARGIN.right), 20);
     this.scale = this.commonScale(Math.min(room / (right - left), (height - MARGIN.top - MARGIN.bottom) / (this.heightM - bottom)));
     this.origin = [this.labelWidth + 10 + room / 2 - (this.scale * (left + right)) / 2, height - MARGIN.bottom + this.scale * bottom];
-    this.radius = Math.min(Math.max((0.24 * this.scale * this.heightM) / view.boards.length, 4), 9);
+    this.radius = this.map?.radius ?? Math.min(Math.max((0.24 * this.scale * this.heightM) / view.boards.length, 4), 9);
   }
 
   /** Return the pixels per metre at which every body on the page fits, given those of this one. */
@@ -164,7 +183,7 @@ export class Drawing {
     const [x, y] = this.project(view.foot?.pivot_m ?? view.segments[0].start_m);
     const transform = `rotate(${view.tilt_deg} ${x} ${y})`;
     const size = this.scale * this.heightM;
-    this.shape("support", "line", "ground", { x1: 0, x2: this.width, y1: y + 11, y2: y + 11, class: "ground", transform });
+    this.shape("support", "line", "ground", { x1: this.map?.width ?? 0, x2: this.width, y1: y + 11, y2: y + 11, class: "ground", transform });
     const [[x1, y1], [x2, y2]] = view.foot
       ? [this.project(view.foot.heel_m), this.project(view.foot.toes_m)]
       : [[x - 0.04 * size, y], [x + 0.12 * size, y]];
@@ -244,7 +263,7 @@ export class Drawing {
     upwards.forEach(([joint, [x, y]], i) => {
       below = Math.max(Math.min(y, below - spacing), (upwards.length - i - 0.5) * spacing);
       const key = `board:${joint}`;
-      const attributes = { x: 0, y: below, class: this.selected === key ? "selected" : "", "data-select": key };
+      const attributes = { x: 1, y: below, class: this.selected === key ? "selected" : "", "data-select": key };
       const label = this.shape("labels", "text", `label ${joint}`, attributes);
       label.style.fontSize = `${Math.min(12, spacing)}px`;
       setText(label, shortened(joint));

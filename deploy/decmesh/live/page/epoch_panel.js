@@ -4,6 +4,7 @@ import { element, number } from "./chart.js";
 import { boardColour, elided, plural } from "./strip.js";
 
 const [NAMES, RESULTS, PAD, TOP, ROW, COLUMN_MIN] = [100, 54, 12, 26, 38, 22];
+const [MANY_BOARDS, COMPACT_ROW] = [10, 22];
 const NAME_LETTERS_MAX = 8;
 const ARRIVED = ["on time", "late", "received"];
 const BREAK_AT = 0.36; // Not half way, where the two directions cross.
@@ -59,7 +60,7 @@ class Diagram {
 
   x(round) { return PAD + round * this.column; }
 
-  y(board) { return TOP + (this.joints.length - 1 - board) * ROW; }
+  y(board) { return TOP + (this.joints.length - 1 - board) * (this.joints.length < MANY_BOARDS ? ROW : COMPACT_ROW); }
 
   board(board) {
     const { epoch, svg } = this;

@@ -47,8 +47,17 @@ export class Robot {
 
   draw(view) {
     this.view = classify(view, this.about);
-    this.selection ??= new Selection(this.find(".selection"), this.view, () => this.redraw());
+    this.selection ??= new Selection(this.find(".selection"), this.view, () => this.showSelection());
     this.redraw();
+  }
+
+  /** Redraw, and scroll a long table to the selected board. The page itself does not scroll. */
+  showSelection() {
+    this.redraw();
+    const [list, row] = [this.find(".boards"), this.find(".boards .selected")];
+    if (!row) return;
+    const [top, height] = [row.offsetTop, row.offsetHeight];
+    list.scrollTop = Math.max(Math.min(list.scrollTop, top - height), top + height - list.clientHeight);
   }
 
   redraw() {
