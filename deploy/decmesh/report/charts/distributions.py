@@ -5,7 +5,7 @@ scale, because the tail matters most, with labelled lines at p50, p90 and p99. T
 the limits, so that charts of several runs are comparable.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -34,12 +34,17 @@ from decmesh.tabular.columns import Floats, Integers
 WIDTH_IN, HEIGHT_IN = 3.5, 1.9
 ROW_IN, TWO_LINES_IN = 0.18, 0.27
 """The height of a row with a one-line name, and with a two-line name."""
+ROWS_IN_MAX, DENSE_ROW_IN = 2.7, 0.1
+"""One-line rows shrink to fit the first height, but each keeps the second for its name."""
 ROW_SIZE = 6.0
 NAME_LETTERS_MAX = 18
 """Longer two-part names are split into two lines."""
 BOTTOM_IN, RIGHT_IN, LEGEND_ROW_IN = 0.4, 0.16, 0.15
 BINS = 60
-ROUNDS_LARGE_MAX, ROUNDS_SHOWN_MAX = 12, 16
+ROUNDS_LARGE_MAX, ROUND_COLUMNS_MAX = 12, 15
+ROUND_GROUPS_MAX, GROUP_SIZE = 8, 5.5
+GROUPED_GAMMA = 0.6
+"""The elections of a long chain spread over many columns, which a linear scale leaves pale."""
 LEGEND_MAX, LEGEND_COLUMNS_MAX, LEGEND_SIZE = 6, 4, 6.5
 COLOUR_BAR_IN = 1.3
 COLOUR_BAR_TICKS = (0.0, 0.01, 0.1, 0.5, 1.0)
@@ -235,33 +240,52 @@ def _mark_percentiles(axes: Axes, distribution: Distribution) -> None:
 
 
 def rounds_matrix(epochs: Epochs, joints: Sequence[str], rounds: int) -> Figure:
-    """Draw a heat map of the rounds that each board needed to reach the agreed value."""
-    columns = [*range(rounds + 1), NOT_KNOWN]
-    rounds_by_board = [
-        epochs.known_after[epochs.members[:, board], board] for board in range(len(joints))
-    ]
-    counts = np.array(
-        [
-            [int((board_rounds == column).sum()) for column in columns]
-            for board_rounds in rounds_by_board
-        ]
-    )
+    """Draw a heat map of the rounds that each board needed to reach the agreed value.
+
+    Each cell needs room for its count, so a long election omits its unused rounds, and groups the
+    others if they are still too many.
+    """
+    if rounds >= ROUND_COLUMNS_MAX:
+        rounds = int(epochs.known_after[epochs.members].max(initial=ROUND_GROUPS_MAX))
+    group = 1 if rounds < ROUND_COLUMNS_MAX else 1 + rounds // ROUND_GROUPS_MAX
+    never = rounds // group + 1
+    counts = np.zeros((len(joints), never + 1), np.int64)
+    for board in range(len(joints)):
+        needed = epochs.known_after[epochs.members[:, board], board]
+        columns = np.where(needed == NOT_KNOWN, never, needed // group)
+        counts[board] = np.bincount(columns[needed <= rounds], minlength=never + 1)
     share = counts / np.maximum(counts.sum(axis=1, keepdims=True), 1)
     figure, axes = _rows_figure(joints, 0.9, min_left_in=0.62, top_in=0.36)
-    image = axes.imshow(share, aspect="auto", origin="lower", cmap=SHARES, vmin=0.0, vmax=1.0)
+    scale = PowerNorm(1.0 if group == 1 else GROUPED_GAMMA, 0.0, 1.0)
+    image = axes.imshow(share, aspect="auto", origin="lower", cmap=SHARES, norm=scale)
     _draw_colour_bar(figure, image, "share of the board's elections", (0.0, 0.5, 1.0))
-    size = 6.0 if len(columns) <= ROUNDS_LARGE_MAX else 4.8
-    for row, column in np.argwhere(counts > 0) if len(columns) <= ROUNDS_SHOWN_MAX else ():
-        colour = "white" if share[row, column] > DARK_SHARE else INK
-        number = f"{counts[row, column]}"
+    size = 6.0 if never < ROUNDS_LARGE_MAX else 4.8
+    for row, column in np.argwhere(counts > 0):
+        dark = share[row, column] > DARK_SHARE
+        number, colour = f"{counts[row, column]}", "white" if dark else INK
         axes.text(column, row, number, size=size, ha="center", va="center", color=colour)
+    _label_rounds(axes, rounds, group)
+    return figure
+
+
+def _label_rounds(axes: Axes, rounds: int, group: int) -> None:
+    """Label columns of `group` rounds each, and the last column as `never`."""
+    axes.set_xlabel("Rounds to reach the agreed value")
+    if group > 1:
+        spans = [(first, min(first + group - 1, rounds)) for first in range(0, rounds + 1, group)]
+        labels = [f"{first}" + f"\N{EN DASH}{last}" * (last > first) for first, last in spans]
+        if width_in(max(labels, key=len), GROUP_SIZE) > _column_in(axes, len(labels) + 1):
+            labels = [label.replace("\N{EN DASH}", "\N{EN DASH}\n") for label in labels]
+        axes.set_xticks(range(len(labels) + 1), [*labels, "never"], size=GROUP_SIZE)
+        return
     step = 1 + rounds // ROUNDS_LARGE_MAX
-    column_in = axes.get_position().width * WIDTH_IN / len(columns)
-    last_fits = step == 1 and width_in("never", ROW_SIZE) < 1.4 * column_in
+    last_fits = step == 1 and width_in("never", ROW_SIZE) < 1.4 * _column_in(axes, rounds + 2)
     labelled = list(range(0, rounds + last_fits, step))
     axes.set_xticks([*labelled, rounds + 1], [*map(str, labelled), "never"])
-    axes.set_xlabel("Rounds to reach the agreed value")
-    return figure
+
+
+def _column_in(axes: Axes, columns: int) -> float:
+    return axes.get_position().width * WIDTH_IN / columns
 
 
 def ranges(
@@ -298,14 +322,14 @@ def ranges(
     return figure
 
 
-def deliveries(links: Sequence[LinkCounts], joints: Sequence[str]) -> Figure:
-    """Draw the delivery statuses on each directed link, as shares of the frames sent."""
+def deliveries(rows: Mapping[str, LinkCounts]) -> Figure:
+    """Draw the delivery statuses of each named row, as shares of the frames sent."""
+    names, links = list(rows), rows.values()
     used = [
         delivery for delivery in SENT_STATUSES if any(link.deliveries[delivery] for link in links)
     ]
     columns = len(used) if len(used) <= LEGEND_COLUMNS_MAX else (len(used) + 1) // 2
     legend_in = 0.16 * legend_rows(used, max(columns, 1))
-    names = [f"{joints[link.sender]} → {joints[link.receiver]}" for link in links]
     figure, axes = _rows_figure(names, 0.5 + legend_in, min_left_in=0.95, top_in=legend_in)
     left = np.zeros(len(links))
     for delivery in used:
@@ -350,10 +374,13 @@ def _rows_figure(
 ) -> tuple[Figure, Axes]:
     """Create a figure with one row per name, bottom up, plus `margins_in` of further height."""
     labels = [_split_name(name) for name in names]
-    row_in = TWO_LINES_IN if any("\n" in name for name in labels) else ROW_IN
+    one_line_in = min(ROW_IN, max(ROWS_IN_MAX / max(len(labels), 1), DENSE_ROW_IN))
+    row_in = TWO_LINES_IN if any("\n" in name for name in labels) else one_line_in
     left_in = names_width_in(labels, ROW_SIZE, min_left_in)
     figure, axes = _figure(margins_in + row_in * len(labels), left_in=left_in, top_in=top_in)
     axes.set_yticks(range(len(labels)), labels)
+    if row_in < ROW_IN:
+        axes.set_ymargin(0.01)
     axes.tick_params(axis="y", length=0.0, labelsize=ROW_SIZE)
     axes.spines["left"].set_visible(False)
     return figure, axes

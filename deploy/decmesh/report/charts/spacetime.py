@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 import numpy as np
 from matplotlib.axes import Axes
+from matplotlib.collections import LineCollection
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 
@@ -49,6 +50,8 @@ MARKS = {
 }
 BLOCK_EPOCHS = 256
 GREY = "0.6"
+DENSE_DOTS = 400
+"""A diagram with more dots has smaller ones, and plain lines instead of arrows."""
 
 
 class Scene(NamedTuple):
@@ -78,6 +81,11 @@ class Scene(NamedTuple):
     def right(self) -> float:
         """The right limit of the diagram, in rounds."""
         return self.rounds + min(RIGHT_MARGIN_MAX, 0.12 * self.rounds)
+
+    @property
+    def dense(self) -> bool:
+        """Whether arrowheads and labels would cover each other."""
+        return len(self.joints) * self.rounds > DENSE_DOTS
 
     @property
     def joints(self) -> list[str]:
@@ -123,7 +131,7 @@ def spacetime(scene: Scene) -> Figure:
     columns = legend_columns(labels, LABEL_SIZE, plot_in + RIGHT_IN)
     top_in = TOP_IN + TITLE_ROW_IN * title.count("\n")
     bottom_in = BOTTOM_IN + LEGEND_ROW_IN * (legend_rows(labels, columns) - 1)
-    row_in = min(0.62, (HEIGHT_IN_MAX - top_in - bottom_in) / boards)
+    row_in = min(0.22 if scene.dense else 0.62, (HEIGHT_IN_MAX - top_in - bottom_in) / boards)
     height_in = top_in + bottom_in + row_in * boards
     figure = Figure(figsize=(WIDTH_IN, height_in), dpi=DOTS_PER_INCH)
     axes = figure.add_axes(
@@ -167,8 +175,10 @@ def _draw_board(axes: Axes, scene: Scene, board: int, rounds_per_in: float) -> N
         row = scene.first_row + round_
         candidate = int(trajectory.candidate[row, board])
         colour = board_colour(candidate, len(joints))
-        axes.plot(round_, board, "o", markersize=6.5, color=colour, zorder=4)
-        if round_ > 0 and candidate != previous:
+        axes.plot(
+            round_, board, "o", markersize=3.5 if scene.dense else 6.5, color=colour, zorder=4
+        )
+        if round_ > 0 and candidate != previous and not scene.dense:
             w_deg = np.degrees(trajectory.urgency[row, board])
             axes.annotate(
                 _fitting_label(
@@ -195,6 +205,8 @@ def _fitting_label(labels: Sequence[str], rounds_per_in: float) -> str:
 
 def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, receiver: int) -> None:
     """Draw the frames from one board to another during the election."""
+    lines, colours, widths, styles = [], [], [], []
+    mark_scale = 0.6 if scene.dense else 1.0
     for round_ in range(scene.rounds):
         row = scene.first_row + round_
         delivery = DeliveryStatus(int(link.delivery[row]))
@@ -208,13 +220,26 @@ def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, recei
         if delivery in MARKS:
             direction = np.array([1.0, receiver - sender])
             x, y = start + BROKEN_AT * direction
-            axes.plot([round_, x], [sender, y], color=colour, linewidth=0.9, zorder=2)
+            axes.plot([round_, x], [sender, y], color=colour, linewidth=0.9 * mark_scale, zorder=2)
             axes.plot(
-                x, y, MARKS[delivery], color=INK, markersize=4.2, markeredgewidth=1.1, zorder=3
+                x,
+                y,
+                MARKS[delivery],
+                color=INK,
+                markersize=4.2 * mark_scale,
+                markeredgewidth=1.1 * mark_scale,
+                zorder=3,
             )
             continue
         adopted = _adopted(scene, row, sender, received_round, receiver)
         end = _clipped(start, np.array([received_round, receiver], dtype=np.float64), scene.right)
+        style = "-" if delivery is DeliveryStatus.HEARD else (0, (4, 2))
+        if scene.dense:
+            lines.append([start, end])
+            colours.append(colour)
+            widths.append(1.3 if adopted else 0.25)
+            styles.append(style)
+            continue
         axes.annotate(
             "",
             (float(end[0]), float(end[1])),
@@ -223,13 +248,15 @@ def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, recei
                 "arrowstyle": "-|>" if end[0] == received_round else "-",
                 "color": colour,
                 "linewidth": 1.7 if adopted else 0.8,
-                "linestyle": "-" if delivery is DeliveryStatus.HEARD else (0, (4, 2)),
+                "linestyle": style,
                 "mutation_scale": 7.0,
                 "shrinkA": 3.5,
                 "shrinkB": 4.0 if end[0] == received_round else 0.0,
             },
             zorder=3 if adopted else 2,
         )
+    if lines:
+        axes.add_collection(LineCollection(lines, colors=colours, lw=widths, linestyles=styles))
 
 
 def _sent_colour(scene: Scene, row: int, sender: int) -> object:
@@ -263,12 +290,13 @@ def _clipped(start: Floats, end: Floats, right: float) -> Floats:
 
 
 def _names(scene: Scene) -> list[str]:
-    """Return a label for each board: its name above its own urgency w."""
+    """Return a label for each board: its name and its own urgency w."""
+    gap = ", " if scene.dense else "\n"
     epochs, row = scene.epochs, scene.row
     return [
-        f"{joint}\nw = {np.degrees(epochs.w_rad[row, board]):.3g}°"
+        f"{joint}{gap}w = {np.degrees(epochs.w_rad[row, board]):.3g}°"
         if epochs.members[row, board]
-        else f"{joint}\nnot voting"
+        else f"{joint}{gap}not voting"
         for board, joint in enumerate(scene.joints)
     ]
 
@@ -293,7 +321,7 @@ def _label_axes(axes: Axes, scene: Scene) -> None:
     for side in ("left", "bottom"):
         axes.spines[side].set_visible(False)
     rounds = range(scene.rounds + 1)
-    step = 1 + scene.rounds // 16
+    step = 1 + scene.rounds // (10 if scene.dense else 16)
     labelled = list(rounds[::step])
     labels = [f"{round_}\n{scene.first_tick + round_}" for round_ in labelled]
     labels[0] = f"round 0\ntick {scene.first_tick}"

@@ -7,11 +7,11 @@ from itertools import zip_longest
 import numpy as np
 
 from decmesh.metrics.network.latency import Distribution, spread, transit_times_ns
-from decmesh.metrics.network.link_counts import SENT_STATUSES
+from decmesh.metrics.network.link_counts import SENT_STATUSES, LinkCounts
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.report.charts import distributions as charts
 from decmesh.report.charts.distributions import log_limits
-from decmesh.report.delivery import delivery_label
+from decmesh.report.delivery import delivery_label, listed_links
 from decmesh.report.page import Block, Figure, PageTable, Section
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, remarks
@@ -48,9 +48,15 @@ MEANINGS = {
 }
 ALWAYS_COUNTED = {DeliveryStatus.HEARD, DeliveryStatus.LATE, DeliveryStatus.LOST}
 """Statuses that get a column even if no frame has them."""
+LINK_ROWS_MAX = 25
+"""Tables with more rows are collapsed."""
 NO_SHARED_CLOCK = (
     "One-way latency is unavailable: the processes do not report a shared clock, so their "
     "timestamps cannot be compared."
+)
+SUMMED = (
+    "Links on which no frame was late, missed or rejected are added up in one row. It includes "
+    "any link to a free socket, whose frames have no receiver."
 )
 NOT_TIMED = "One-way latency is unavailable: the boards reported no timestamps."
 
@@ -63,7 +69,7 @@ def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         *pictures.add_per_run(
             "fates",
             linked,
-            lambda run: charts.deliveries(run.analysis.link_counts, run.joints),
+            lambda run: charts.deliveries(_link_rows(run)),
             title="Frame delivery",
             reading=(
                 "Frames sent on each directed link, by delivery status. A frame is on time if it "
@@ -74,6 +80,7 @@ def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     ]
     if linked:
         blocks += [_links_table(runs, linked), *_rejected_table(runs), *_reconnections(runs)]
+    blocks += remarks(runs, [run for run in linked if _unlisted(run)], SUMMED)
     if latencies:
         blocks.append(_latency_table(runs, latencies))
     blocks += remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER)
@@ -85,6 +92,27 @@ def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     for reason in (NO_WALL_TIME, NO_SHARED_CLOCK, NOT_TIMED):
         blocks += remarks(runs, [run for run in untimed if _untimed_reason(run) == reason], reason)
     return Section("links", "Links", blocks)
+
+
+def _unlisted(run: ReportedRun) -> list[LinkCounts]:
+    """Return the links that carried frames, but get no row of their own."""
+    listed = listed_links(run.analysis.link_counts, two_legs=run.two_legs)
+    return [link for link in run.analysis.link_counts if link.sent and link not in listed]
+
+
+def _link_rows(run: ReportedRun) -> dict[str, LinkCounts]:
+    """Return the counts of the listed links by name, followed by the sum of the others."""
+    listed = listed_links(run.analysis.link_counts, two_legs=run.two_legs)
+    rows = {run.link_name(link.sender, link.receiver): link for link in listed}
+    if others := _unlisted(run):
+        rows[f"{'other' if listed else 'all'} links ({len(others)})"] = others[0]._replace(
+            sent=sum(link.sent for link in others),
+            deliveries={
+                status: sum(link.deliveries[status] for link in others) for status in SENT_STATUSES
+            },
+            bytes_sent=sum(link.bytes_sent for link in others),
+        )
+    return rows
 
 
 def _latencies_ms(run: ReportedRun) -> list[tuple[str, Floats]]:
@@ -151,7 +179,7 @@ def _links_table(runs: Sequence[ReportedRun], linked: Sequence[ReportedRun]) -> 
         (
             run,
             [
-                run.link_name(link.sender, link.receiver),
+                name,
                 f"{link.sent:,}",
                 *(f"{link.deliveries[delivery]:,}" for delivery in used),
                 f"{link.bytes_sent:,}",
@@ -159,7 +187,7 @@ def _links_table(runs: Sequence[ReportedRun], linked: Sequence[ReportedRun]) -> 
             ],
         )
         for run in linked
-        for link in run.analysis.link_counts
+        for name, link in _link_rows(run).items()
     ]
     return run_table(
         runs,
@@ -170,6 +198,7 @@ def _links_table(runs: Sequence[ReportedRun], linked: Sequence[ReportedRun]) -> 
         rows,
         last_is_text=True,
         notes=[(delivery_label(delivery), MEANINGS[delivery]) for delivery in used],
+        folded=len(rows) > LINK_ROWS_MAX,
     )
 
 
@@ -226,6 +255,7 @@ def _latency_table(
         "sent before its receiver was plugged in does not count.",
         ["link", *SPREAD_HEADER],
         rows,
+        folded=len(rows) > LINK_ROWS_MAX,
     )
 
 

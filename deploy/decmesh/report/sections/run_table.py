@@ -28,6 +28,7 @@ def run_table(
     *,
     last_is_text: bool = False,
     notes: Sequence[tuple[str, str]] = (),
+    folded: bool = False,
 ) -> PageTable:
     """Build a table. In a report of several runs, an extra first column names the run."""
     several = len(runs) > 1
@@ -39,6 +40,7 @@ def run_table(
         [[*[run.label] * several, *cells] for run, cells in rows],
         notes=notes,
         text_columns=frozenset(text_columns),
+        folded=folded,
     )
 
 
