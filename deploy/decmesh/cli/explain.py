@@ -1,5 +1,6 @@
 """`decmesh explain`: the events that make a run fail."""
 
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -93,6 +94,7 @@ def explain(
         sentences = _invalid_requirement(failed, outcome) or explanation.sentences()
         for line in ("", *sentences, *(spares.sentences() if spares else ()), ""):
             out.print_line(line)
+        _print_brake_hint(failed, outcome, may_repeat=len(search.outcomes) < runs)
     _save(failed, search.smallest, target, replace=out_file is None)
     if as_json:
         found = {"spare_links": spares and spares.as_json(), "file": target}
@@ -123,6 +125,19 @@ def _print_verdict(outcome: "Outcome", notes: list[str]) -> None:
             out.print_line(one_line(f"Fix this crash of custom code first: {fault}"))
     for note in notes:
         out.print_line(one_line(f"Note: {note}."))
+
+
+def _print_brake_hint(failed: "FailedRun", outcome: "Outcome", *, may_repeat: bool) -> None:
+    from decmesh.scenario.reading import read_scenario
+    from decmesh.text.brake_hint import brake_hint
+    from protocol.robot.scenario import ScenarioError
+
+    if joints := failed.joints_to_brake(outcome, may_repeat=may_repeat):
+        written = None
+        with suppress(ScenarioError):  # The file may have changed during the search.
+            written = None if failed.file is None else read_scenario(str(failed.file))
+        for line in brake_hint(joints, written):
+            print(one_line(line))
 
 
 def _invalid_requirement(failed: "FailedRun", outcome: "Outcome") -> list[str]:
@@ -185,14 +200,14 @@ def _recording(
     from decmesh.recording.reading import collect
     from decmesh.recording.source import RecordSource
     from decmesh.tolerance.explanation import failed_run
-    from decmesh.tolerance.explanation.outcome import Outcome, state_hash
+    from decmesh.tolerance.explanation.outcome import Outcome, outcome_values
 
     source = RecordSource(path)
     failed_run.check_repeatable(source.scenario, path)
     analysis = RunAnalysis(collect(source))
     if analysis.trajectory.end_tick < 1:
         raise FailedError(ExitCode.BAD_INPUT, f"{path} ended during warm-up; record a longer run")
-    judged = JudgedRun.of(analysis, state_hash(analysis))
+    judged = JudgedRun.of(analysis, outcome_values(analysis))
     if not (recorded := Outcome.of(judged, analysis.allow, strict=analysis.strict)).failures:
         return recorded, None, None
     custom = failed_run.permitted_parts(source.head, controllers)

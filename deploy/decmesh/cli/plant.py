@@ -155,9 +155,8 @@ def plant(
         become("plant_server", options)
     else:
         launch = _prepare_launch(resolved, options, spool, gate, lifeline=lifeline)
-        outcome = run_and_print(
-            launch, folder, gate=gate, as_json=as_json, report=report, verbose=verbose
-        )
+        printed = partial(run_and_print, as_json=as_json, report=report, verbose=verbose)
+        outcome = printed(launch, folder, gate=gate, written=prepared.written)
         raise typer.Exit(exit_code([outcome], gate))
 
 

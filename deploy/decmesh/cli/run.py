@@ -177,8 +177,7 @@ def run(
     """
     source, shortcuts = named_scenario(scenario), parse_shortcuts(duration, loss, delay)
     overrides = trace_settings(link_trace) + _overrides(settings or [], seed, realtime=realtime)
-    load = partial(_load, rate_hz=rate, twin=twin)
-    is_test = bool(strict or require or junit)
+    load, is_test = partial(_load, rate_hz=rate, twin=twin), bool(strict or require or junit)
     prepared = load_with_shortcuts(load, source, shortcuts, overrides, is_test=is_test)
     resolved = required(prepared.scenario, require, recorded=True, twin=twin)
     gate = GateOptions(strict, allow or (), junit, hot_plug)
@@ -196,6 +195,7 @@ def run(
     launch = partial(launch, namespaces=namespaces, cable_losses=losses, plant_options=options)
     launch = partial(launch, gdb=target, placement=placement_of(prepared))
     printed = partial(run_and_print, as_json=as_json, report=report, verbose=verbose)
+    printed = partial(printed, written=prepared.written)
     raise typer.Exit(_judged_run(launch, printed, gate, folder, live=live))
 
 

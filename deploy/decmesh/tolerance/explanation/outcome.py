@@ -8,11 +8,13 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.judgement import Status, status_for
 from decmesh.metrics.judging.kinds import Category, VerdictKind
+from decmesh.metrics.judging.limp_fall import Fall, fall_of
 
 
-def state_hash(analysis: RunAnalysis) -> Numbers:
-    """Return the value that an `Outcome` needs besides the judgement."""
-    return {"state_sha256": analysis.trajectory.state_sha256}
+def outcome_values(analysis: RunAnalysis) -> Numbers:
+    """Return the values that an `Outcome` needs besides the judgement."""
+    fall = fall_of(analysis, analysis.follow_up)
+    return {"state_sha256": analysis.trajectory.state_sha256, "fall": fall}
 
 
 class Failure(NamedTuple):
@@ -40,10 +42,11 @@ class Outcome(NamedTuple):
     controller_faults: tuple[str, ...] = ()
     """The crashes of custom code in the run and its follow-up, which can cause the main failure."""
     follow_up: FollowUp | None = None
+    fall: Fall | None = None
 
     @classmethod
     def of(cls, run: JudgedRun, allow: Iterable[str], *, strict: bool) -> Self:
-        """Judge a run with the `state_hash` as a test does."""
+        """Judge a run with the `outcome_values` as a test does."""
         gate = run.test_gate(allow, strict=strict)
         reasons, follow_up = run.counted(gate), run.follow_up
         measured = {text: each.value is not None for text, each in run.requirements.items()}
@@ -68,4 +71,5 @@ class Outcome(NamedTuple):
             later_s=follow_up.simulated_s if follow_up and is_later else None,
             controller_faults=tuple(dict.fromkeys(faults)),
             follow_up=follow_up,
+            fall=run.numbers["fall"],
         )
