@@ -26,15 +26,16 @@ the same scenario and seed give bit-identical motion.
 OVERVIEW = """\
 Usage: decmesh COMMAND [OPTIONS]
 Emulate a robot with one controller board per joint.
-  decmesh run paper                      start the plant and all boards
+  decmesh run paper --pace 1 --duration 5min --set unattended.how=braked
+  decmesh unplug hip; decmesh plug hip   in a second terminal: replace a board,
+  decmesh loss 20%                       lose frames on every link,
+  decmesh stop                           and end the run
   decmesh plant paper                    or start the plant yourself,
   decmesh board ankle                    and likewise knee and hip
-  decmesh run paper --loss 20%           lose frames on every link
-  decmesh unplug hip; decmesh plug hip   replace a board of a running robot
   decmesh measure consensus              rounds and latency of elections
   decmesh test robot.toml                pass or fail, by the file's claims
 """
-FOOTER = """
+FOOTER = """\
 decmesh help COMMAND shows options and an example; help --all describes all.
 Options: -h, --help, --version, --install-completion, --show-completion"""
 RUNNING_COMMANDS = ("run", "paper", "plant")
@@ -173,10 +174,12 @@ def _log(line: str) -> None:
 
 def _print_usage_error(error: Any) -> None:
     """Print a usage error as one line, with a pointer to the command's help."""
+    from decmesh.cli.control.link_hint import link_hint
     from decmesh.cli.options.option_errors import usage_message
 
     context = getattr(error, "ctx", None)
     command = "decmesh" if context is None else context.command_path
     line = " ".join(usage_message(error).split())
     if line:
-        _log(f"{command}: {line.rstrip('.')}; see {command} --help")
+        hint = "" if context is None else link_hint(line, context.params)
+        _log(f"{command}: {line.rstrip('.')}{hint}; see {command} --help")
