@@ -78,7 +78,7 @@ def _kappas(
     blocks = []
     for block in np.array_split(angles, ceil(len(angles) * loop.plant.step.size / BLOCK_NUMBERS)):
         scale, loop_gain, damping, _ = response(loop, mode, loop.tuning, block)
-        inverse = np.linalg.inv(return_difference(scale, loop_gain))
+        inverse = np.asarray(np.linalg.inv(return_difference(scale, loop_gain)), np.complex128)
         blocks.append([_kappa(damping if alone else loop_gain, inverse) for alone in damping_alone])
     return np.concatenate(blocks, axis=1)
 
