@@ -87,7 +87,10 @@ class RecordedRun:
         )
 
     def points(self, rows: slice | None = None) -> list[Point]:
-        """Return the decimated curves of some rows, by default of all. Reads only those rows."""
+        """Return the decimated curves of some rows, by default of all.
+
+        Reads only those rows, and the preceding frames that the loss is averaged over.
+        """
         rows = slice(0, self.run.ticks) if rows is None else rows
         part = self.run.rows(rows)
         if not part.ticks:

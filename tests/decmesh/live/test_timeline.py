@@ -13,6 +13,7 @@ import pytest
 from matplotlib.figure import Figure
 
 from decmesh.live.epoch_cells import epoch_cells
+from decmesh.live.frame_loss import LOOKBACK_TICKS
 from decmesh.live.live_timeline import LiveTimeline
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.recorded_timeline import recorded_routes
@@ -216,7 +217,7 @@ class Column:
         return self.values[(rows % len(self.values), *rest)]
 
 
-def test_a_range_of_an_hour_reads_only_its_own_rows_and_zoom_adds_detail():
+def test_a_range_of_an_hour_reads_only_nearby_rows_and_zoom_adds_detail():
     short, hour, log = recorded("faults").recording, 3_600_000, []
     run = replace(
         short.trajectory,
@@ -236,7 +237,7 @@ def test_a_range_of_an_hour_reads_only_its_own_rows_and_zoom_adds_detail():
     for ticks, bin_ticks, points in ((60_000, 60, 2000), (400, 1, 400)):
         log.clear()
         response = get(routes, "range", from_=first, to=first + ticks)
-        assert (min(log), max(log)) == (first, first + ticks)
+        assert (min(log), max(log)) == (max(first - LOOKBACK_TICKS, 0), first + ticks)
         assert (response["bin_ticks"], len(response["points"])) == (bin_ticks, points)
     assert response["points"][7][:2] == [
         1800.007,
