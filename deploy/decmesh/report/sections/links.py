@@ -80,7 +80,7 @@ def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     ]
     if linked:
         blocks += [_links_table(runs, linked), *_rejected_table(runs), *_reconnections(runs)]
-    blocks += remarks(runs, [run for run in linked if _unlisted(run)], SUMMED)
+    blocks += remarks(runs, [run for run in linked if len(_unlisted(run)) > 1], SUMMED)
     if latencies:
         blocks.append(_latency_table(runs, latencies))
     blocks += remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER)
@@ -104,7 +104,10 @@ def _link_rows(run: ReportedRun) -> dict[str, LinkCounts]:
     """Return the counts of the listed links by name, followed by the sum of the others."""
     listed = listed_links(run.analysis.link_counts, two_legs=run.two_legs)
     rows = {run.link_name(link.sender, link.receiver): link for link in listed}
-    if others := _unlisted(run):
+    others = _unlisted(run)
+    if len(others) == 1:
+        rows[run.link_name(others[0].sender, others[0].receiver)] = others[0]
+    elif others:
         rows[f"{'other' if listed else 'all'} links ({len(others)})"] = others[0]._replace(
             sent=sum(link.sent for link in others),
             deliveries={
