@@ -20,7 +20,7 @@ SUMMARIES = {
     "blackout": "The ankle-knee link is cut in both directions for 1 s during the movement.",
     "bursty": "Links lose frames in bursts of 25 ms on average (Gilbert-Elliott model).",
     "can-fd": "The paper's experiment with compact frames on a CAN-FD bus at 1/5 Mbit/s.",
-    "chain": "Eight equal modules straighten from a bow; body.modules sets 1 to 30.",
+    "chain": "A chain of equal modules straightens from a bow; body.modules sets their number.",
     "computed-torque": "The hip runs a custom inverse-dynamics servo (computed_torque.py).",
     "cortex-m": "The paper's experiment on three emulated Cortex-M4F boards at 170 MHz.",
     "dec-pendulum": "A single pendulum with a DEC estimator of support tilt (PRTS, 1°).",
