@@ -10,18 +10,19 @@ from pathlib import Path
 from typing import Any
 
 from decmesh.scenario.board_changes import BOARD
-from decmesh.scenario.chain.expansion import is_chain
+from decmesh.scenario.chain.expansion import expand_chain, is_chain
 from decmesh.scenario.chain.timing import written_out
 from decmesh.scenario.formats import CURRENT_FORMAT
 from decmesh.scenario.key_units import USER_TABLES
-from decmesh.scenario.reading import SCENARIOS, extended, read_scenario
+from decmesh.scenario.reading import SCENARIOS, extended, merged, read_scenario
 from decmesh.scenario.saved_paths import with_relative_classes, with_same_files
-from decmesh.scenario.settings import joints_of
+from decmesh.scenario.settings import WILDCARD, joints_of
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.traces.files import with_trace_paths
 from decmesh.scenario.two_legs.earlier_files import without_outdated_rules
 from decmesh.scenario.user_code.program_folders import with_program_folders, with_relative_folders
 from module_agent.custom.program import COMMAND, FOLDER
+from protocol.robot.scenario import ScenarioError
 
 EXTENDS = "extends"
 REGISTERS_PATH = re.compile(r"board\.(?:[^.]+\.)?mcu\.registers\.")
@@ -40,6 +41,10 @@ def scenario_text(
     """
     version = {"format": tables.get("format", CURRENT_FORMAT)}
     complete = without_outdated_rules(version | _without_extends(tables))
+    try:
+        expand_chain(complete)
+    except ResolutionError as error:
+        raise ScenarioError(str(error)) from error
     _, base_tables, folders = (None, {}, []) if base is None else read_scenario(str(base))
     complete, base_tables = with_program_folders(complete, folders), _without_extends(base_tables)
 
@@ -54,24 +59,38 @@ def scenario_text(
                 if extended(base_tables, extension := version | changed) == wanted:
                     return text({EXTENDS: _extends_value(base, folder), **extension})
     # An extending file cannot remove a key.
-    with suppress(ResolutionError):  # Invalid tables are saved as they are.
-        complete = written_out(complete)
-    return text(with_same_files(complete, folders, [folder]))
+    return text(with_same_files(written_out(complete), folders, [folder]))
 
 
 def _extensions(
     tables: dict[str, Any], base: dict[str, Any], *, by_joint: bool
 ) -> Iterator[dict[str, Any]]:
     """Yield the candidates for a file that turns `base` into `tables`, the preferred one first."""
-    if is_chain(tables):  # It cannot list its boards, so compare them with those of its size.
+    if is_chain(tables):
         with suppress(ResolutionError):
-            base = extended(base, {"body": tables["body"]}) | {"body": base.get("body")}
+            yield _chain_extension(tables, base)
+        return
     changed = differences(tables, base)
-    named = _with_boards_by_joint(changed, tables, base)
-    if not is_chain(tables):
-        yield from (named, changed) if by_joint else (changed,)
-    elif not isinstance(named.get(BOARD), list):
-        yield named
+    if by_joint:
+        yield _with_boards_by_joint(changed, tables, base)
+    yield changed
+
+
+def _chain_extension(tables: dict[str, Any], base: dict[str, Any]) -> dict[str, Any]:
+    """Write generated boards as they were changed, so that the file suits other sizes too.
+
+    Raises `ResolutionError` if the base cannot have this size.
+    """
+    sized = extended(base, {"body": tables["body"]})
+    stated = tables[BOARD].changes_since(len(base[BOARD].changes) if is_chain(base) else 0)
+    boards = {WILDCARD: stated.get(None, {})}
+    inherited = extended(sized, {BOARD: boards})[BOARD]
+    for index, joint in enumerate(joints_of(sized)):
+        different = differences(tables[BOARD][index], inherited[index])
+        boards[joint] = merged(stated.get(index, {}), different)
+    changed = differences(tables, sized | {"body": base.get("body"), BOARD: tables[BOARD]})
+    boards = {name: table for name, table in boards.items() if table}
+    return changed | {BOARD: boards} if boards else changed
 
 
 def _with_boards_by_joint(

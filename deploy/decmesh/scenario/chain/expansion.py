@@ -56,6 +56,15 @@ class ChainBoards(list[Table]):
                 )
         return ChainBoards(modules, changes)
 
+    def changes_since(self, inherited: int) -> dict[int | None, Table]:
+        """Return the current values of all but the first `inherited` changes, by board."""
+        tables: dict[int | None, Table] = {}
+        for place, (board, keys, table) in enumerate(self.changes[inherited:], inherited + 1):
+            later = {each.board for each in self.changes[place:] if _overlap(each.keys, keys)}
+            holders = [board] if board is not None else sorted(set(range(len(self))) - later)
+            _copy_value(keys, self[holders[0]] if holders else table, tables.setdefault(board, {}))
+        return tables
+
     def _change(self, board: int | None, keys: Sequence[str]) -> Change:
         change = Change(board, keys, {})
         _copy_value(keys, self[board or 0], change.table)
@@ -129,6 +138,10 @@ def _copy_value(keys: Sequence[str], source: Table, target: Table) -> None:
         _copy_value(inner, source[key], target[key])
     else:
         target[key] = deepcopy(source[key])
+
+
+def _overlap(keys: Sequence[str], others: Sequence[str]) -> bool:
+    return all(key == other for key, other in zip(keys, others, strict=False))
 
 
 def _differing_keys(old: Table, new: Table) -> Iterator[list[str]]:
