@@ -146,6 +146,26 @@ def test_a_saved_chain_loads_as_the_same_robot(source, change):
     assert decmesh.Scenario(scenario.tables).resolved().boards == expected.boards
 
 
+@pytest.mark.parametrize("seed", range(12))
+def test_a_saved_chain_changes_its_size_like_the_original(seed):
+    rng = Random(seed)
+    base = write("base.toml", 'body.modules = 2\n[board."*"]\nlumped_delay_ms = 12')
+    scenario = decmesh.Scenario(base, {"body.modules": rng.choice((2, 4))})
+    for _ in range(5):
+        key = rng.choice(("link.mass_kg", "lumped_delay_ms"))
+        scenario[f"board.{rng.choice(('*', 'j1', 'j2'))}.{key}"] = rng.choice((12, 20, 40))
+    saved = decmesh.Scenario(scenario.save("saved.toml"))
+    for size in ({"body.modules": 2}, {"body.modules": 6}):
+        assert saved.changed(size).tables["board"] == scenario.changed(size).tables["board"]
+
+
+def test_an_invalid_size_is_not_saved():
+    scenario = decmesh.Scenario("chain", {"board.j7.imu": True}).changed({"body.modules": 4})
+    with pytest.raises(ScenarioError, match=r"board\.j7"):
+        scenario.save("saved.toml")
+    assert not Path("saved.toml").exists()
+
+
 def test_a_finding_has_only_the_size_and_the_changes():
     tree = tree_of("chain", ["body.modules=12", "board.j11.servo.kd_s=0.5"])
     assert tomllib.loads(scenario_text(tree, SCENARIOS / "chain.toml", Path())) == {
@@ -188,3 +208,13 @@ def test_new_rejects_what_a_chain_cannot_have(options, tmp_path):
     result = commands.decmesh("new", "--joints", *options.split(), cwd=tmp_path)
     assert (result.returncode, len(result.stderr.splitlines())) == (2, 1)
     assert not Path("body.toml").exists()
+
+
+@pytest.mark.slow
+def test_the_settings_of_a_study_must_suit_its_smallest_chain():
+    changes = {"board.j9.servo.kd_s": 0.3, "run.duration_s": 0.2}
+    table = decmesh.study("chain", vary={"body.modules": [10, 9]}, set=changes, measure="energy_j")
+    runs = (decmesh.run("chain", set=changes | {"body.modules": size}) for size in (10, 9))
+    assert [row["energy_j"] for row in table] == [run.measures["energy_j"] for run in runs]
+    with pytest.raises(ScenarioError, match=r"board\.j3"):
+        decmesh.study("chain", vary={"body.modules": [2, 4]}, set={"board.j3.imu": True})

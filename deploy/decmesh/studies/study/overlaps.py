@@ -18,6 +18,7 @@ from typing import Any
 
 from decmesh.scenario.chain.expansion import MODULES_KEY
 from decmesh.scenario.notes import key_notes
+from decmesh.scenario.option_setting import OptionSetting
 from decmesh.scenario.settings import (
     ALL_LINKS,
     LINK,
@@ -208,6 +209,8 @@ class _EffectCheck:
     def settings(self) -> Iterator[str]:
         """Warn of each `--set` that a varied key overrides."""
         for setting in self._settings:
+            if isinstance(setting, OptionSetting) and setting.key == MODULES_KEY:
+                continue  # The study has added it (`size_settings`).
             same = [k for k, v in self._first.items() if self._order.same_key(setting, f"{k}={v}")]
             if same or (
                 self._changes(setting, self._points) is False and self._changes(setting, [{}])
