@@ -103,4 +103,4 @@ def test_documented_settings_are_valid(tmp_path: Path) -> None:
     load("paper", [f"link.trace={tmp_path / 'link.csv'}", *sorted(of_traces)])
     load("paper", sorted(of_realtime))
     for setting in of_two_legs:
-        load("biped", [setting])
+        load("chain" if setting.startswith("body.modules") else "biped", [setting])
