@@ -10,11 +10,10 @@ stiffness matrix, so the robot behaves like a hanging chain.
 """
 
 from collections.abc import Iterator
-from math import sqrt
 
+from decmesh.scenario.chain.design import G_SERVO, GRAVITY_WEIGHT, derivative_time_s
 from decmesh.stability.overrides import Overrides, damping_overrides, stiffness_overrides
 from protocol.robot.gains import upright_gains
-from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.scenario import Scenario
 
 ROTOR_KEY = "actuator.armature_kg_m2"
@@ -23,8 +22,8 @@ ROTOR_FACTORS = (0.25, 0.5, 1.0, 2.0)
 FULL_GRAVITY: Overrides = ("board.*.servo.gravity_weight=1",)
 BODY_SWAY: Overrides = (
     "board.*.controls=body-sway",
-    "board.*.servo.g_servo=0.5",
-    "board.*.servo.gravity_weight=1.5",
+    f"board.*.servo.g_servo={G_SERVO}",
+    f"board.*.servo.gravity_weight={GRAVITY_WEIGHT}",
 )
 """With these gains, half of the net stiffness acts without winning an election."""
 
@@ -55,7 +54,7 @@ def body_sway_dampings(scenario: Scenario) -> Iterator[Overrides]:
     boards = scenario.boards
     height_m = max(scenario.structure.in_space([board.link.length_m for board in boards]))
     delay_s = scenario.run.tick_s * max(board.lumped_delay_ticks for board in boards)
-    ratio_s = sqrt(height_m / GRAVITY_M_S2) + 2.0 * delay_s
+    ratio_s = derivative_time_s(height_m, delay_s)
     dampings = {i: ratio_s * gains.kp_nm_rad for i, gains in enumerate(upright_gains(boards))}
     return damping_overrides(scenario, dampings)
 

@@ -55,10 +55,15 @@ def duration_s(modules: int) -> float:
     return float(max(10, modules))
 
 
+def derivative_time_s(height_m: float, delay_s_max: float) -> float:
+    """Return K_d/K_p: the body's time constant plus twice its longest delay."""
+    return sqrt(height_m / GRAVITY_M_S2) + 2 * delay_s_max
+
+
 def _board(index: int, modules: int, mass_kg: float, height_m: float) -> Table:
     segment_kg, length_m, carried = mass_kg / modules, height_m / modules, modules - index
     fall_time_s = sqrt(height_m / GRAVITY_M_S2)
-    kd_s = fall_time_s + 2 * _delay_s(modules)
+    kd_s = derivative_time_s(height_m, _delay_s(modules))
     weight_n = (carried + 1) * segment_kg * GRAVITY_M_S2  # With one more module in the socket.
     impulse_kg_m = G_SERVO * kd_s * weight_n * (_delay_s(carried) + LAG_S)
     rotor_kg_m2 = 0.2 * impulse_kg_m * impulse_kg_m / segment_kg
