@@ -26,12 +26,12 @@ the same scenario and seed give bit-identical motion.
 OVERVIEW = """\
 Usage: decmesh COMMAND [OPTIONS]
 Emulate a robot with one controller board per joint.
+  decmesh plant paper                    start the plant, and then a board each
+  decmesh board ankle                    for ankle, knee and hip; or start all:
   decmesh run paper --pace 1 --duration 5min --set unattended.how=braked
   decmesh unplug hip; decmesh plug hip   in a second terminal: replace a board,
   decmesh loss 20%                       lose frames on every link,
   decmesh stop                           and end the run
-  decmesh plant paper                    or start the plant yourself,
-  decmesh board ankle                    and likewise knee and hip
   decmesh measure consensus              rounds and latency of elections
   decmesh test robot.toml                pass or fail, by the file's claims
 """
