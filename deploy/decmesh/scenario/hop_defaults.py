@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from math import ceil
 from typing import Any
 
+from decmesh.scenario.automatic_rounds import has_automatic_rounds
 from decmesh.scenario.parents import parent_entries, structure_from
 from decmesh.scenario.schema.strict_table import if_valid
 from decmesh.scenario.schema.tables import BoardTable, ElectionTable, RunTable
@@ -70,11 +71,11 @@ def hop_default_notes(tree: Tree) -> Iterator[str]:
 
 def _with_default_rounds(tree: Tree) -> ElectionTable | None:
     """Return the election's table if it needs rounds and has the fixed default."""
-    election, network = if_valid(ElectionTable, tree.get("election", {})), tree.get("network")
+    election = if_valid(ElectionTable, tree.get("election", {}))
     if election is None or not election.enabled or "rounds" in election.model_fields_set:
         return None
-    has_spares = isinstance(network, dict) and network.get("spare_links")
-    return None if has_spares or find_protocol(election.protocol).derives_rounds else election
+    is_derived = has_automatic_rounds(tree) or find_protocol(election.protocol).derives_rounds
+    return None if is_derived else election
 
 
 def _checked_structures(tree: Tree) -> Iterator[Structure]:
