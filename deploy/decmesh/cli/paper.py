@@ -19,6 +19,7 @@ from decmesh.cli.terminal import (
     JsonOption,
     OutOption,
     SetOption,
+    log,
     log_notes,
     out,
     print_files,
@@ -133,7 +134,11 @@ def _print_paper(
     verbose: bool,
 ) -> None:
     """Print both results with Table II, and the files of the figures."""
+    from decmesh.metrics.judging.leaderless_text import leaderless_notes
+
     first, second = (outcome.finished for outcome in runs)
+    for note in leaderless_notes(second.leaderless):
+        log(note)
     summaries = {"original": first.summary, "distributed": second.summary}
     if as_json:
         print_losses(first, second)

@@ -49,14 +49,14 @@ def verdict_line(
     if stopped and not judgement.reasons:
         judgement = judge(STOPPED, ())
     needs_hint = judgement.reasons and not stopped and exit_code(runs, options) == ExitCode.OK
-    hint = _gate_hint(judgement, options) if needs_hint else ""
+    hint = _gate_hint(runs, judgement, options) if needs_hint else ""
     if not (needs_hint or options.hot_plug):
         hint = _hot_plug_hint(runs, judgement)
     followed_s = max(run.finished.follow_up.simulated_s for run in runs)
     if options.strict and followed_s and not judgement.reasons:
         hint = f"followed up for {followed_s:g} s"
-    summaries = [run.finished.summary for run in runs]
-    return verdict_output(summaries, judgement.reasons, hint, verbose=verbose)
+    finished = [run.finished for run in runs]
+    return verdict_output(finished, judgement.reasons, hint, verbose=verbose)
 
 
 def with_junit(
@@ -135,11 +135,15 @@ def _hot_plug_hint(runs: Sequence[RunOutcome], judgement: "Judgement") -> str:
     return ""
 
 
-def _gate_hint(judgement: "Judgement", options: GateOptions) -> str:
+def _gate_hint(runs: Sequence[RunOutcome], judgement: "Judgement", options: GateOptions) -> str:
     """Return the change that makes the exit code depend on a verdict."""
+    from decmesh.metrics.judging.kinds import Category
+
     if _strict_warnings(judgement, options.allow):
         return "add --strict to make this a gate"
     main = judgement.reasons[0]
     if main.kind in options.allow:
         return f"use --strict without --allow {main.kind} to make this a gate"
-    return "" if "--strict" in main.message else "for a gate, check status in summary.json"
+    if main.category is Category.UNDECIDED and any(run.finished.omits_follow_up for run in runs):
+        return ""  # The remedy of this reason is `--strict`, which is also the gate.
+    return "for a gate, check status in summary.json"

@@ -3,7 +3,7 @@
 It holds no option of a search, so a journal's entry can be judged again with other `--allow` kinds.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple, Self
 
 from msgspec import Struct
@@ -13,7 +13,12 @@ from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.judgement import Gate, Reason, Status
 from decmesh.metrics.judging.kinds import Category, VerdictKind
+from decmesh.metrics.judging.leaderless_text import final_stretches
 from decmesh.metrics.judging.requirement_result import RequirementResult
+from decmesh.metrics.measures.names import measure_of
+from decmesh.metrics.measures.record import Kind
+from decmesh.metrics.measures.values import legs_of
+from decmesh.metrics.network.leaderless import Leaderless
 from plant_server.session.record import COMPLETE, CUT_OFF
 from protocol.process.streams import one_line
 
@@ -64,6 +69,10 @@ class JudgedRun(Struct, frozen=True, omit_defaults=True):
     """Whether a trial ended amid failed custom elections, whose recovery a longer run decides."""
     has_faulty_elections: bool = False
     """Whether the custom elections of a fault-free run fail without an excuse."""
+    leaderless: tuple[Leaderless, ...] = ()
+    """The stretches without a single leader that end the run or its follow-up."""
+    without_failover: tuple[str, ...] = ()
+    """The requirements on a fail-over time that is 0 because no leader was lost."""
     longer: "JudgedRun | None" = None
     """The next longer run of a trial, if it needed one."""
 
@@ -78,6 +87,8 @@ class JudgedRun(Struct, frozen=True, omit_defaults=True):
             analysis.election_count,
             analysis.failed_elections,
             numbers,
+            leaderless=final_stretches(analysis, analysis.follow_up),
+            without_failover=tuple(_without_failover(analysis)),
         )
 
     @classmethod
@@ -106,6 +117,15 @@ class JudgedRun(Struct, frozen=True, omit_defaults=True):
         gate = gates.verdict_gate(strict=strict, allow=allow)
         is_fatal = self.follow_up is not None and self.follow_up.is_fatal
         return gates.binding_follow_up(gate) if is_fatal else gate
+
+
+def _without_failover(analysis: RunAnalysis) -> Iterator[str]:
+    for result in analysis.requirements:
+        if result.value == 0 and measure_of(result.measure).kind is Kind.FAILOVER:
+            legs = legs_of(analysis, result.measure)[0] or [analysis]
+            # The loss of one of two leaders also gives 0.
+            if not any(leg.failovers for leg in legs):
+                yield result.requirement
 
 
 def is_complete(ending: str, reasons: Iterable[Reason]) -> bool:

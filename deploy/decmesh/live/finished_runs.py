@@ -11,6 +11,7 @@ from decmesh.live.server import Request, Routes
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
 from decmesh.metrics.judging.judgement import Status
+from decmesh.metrics.judging.leaderless_text import final_stretches
 from decmesh.metrics.judging.verdict_text import verdict_text, warning_lines, with_cause_lines
 from decmesh.metrics.judging.verdicts import divergence_fix
 from decmesh.recording.as_scenario import saved_scenario
@@ -63,8 +64,11 @@ def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeV
     tick, cause = run.end_tick, fall_cause(run)
     if collapse := analysis.collapse:
         headline, tick, cause = COLLAPSED, collapse.tick, collapse_cause(run, collapse)
+    leaderless = final_stretches(analysis, analysis.follow_up, analysis.allow)
     return OutcomeView(
-        verdict=verdict_text(reasons, analysis.verdicts, len(analysis.requirements)),
+        verdict=verdict_text(
+            reasons, analysis.verdicts, len(analysis.requirements), leaderless=leaderless
+        ),
         headline=headline.format(f"{tick * run.tick_s:.3f} s", fix=divergence_fix(run)),
         cause=cause,
         severity=SEVERITIES[analysis.status],

@@ -15,7 +15,9 @@ from decmesh.launch.machine import usable_cores
 from decmesh.launch.processes import SPOOL
 from decmesh.launch.run import SUMMARY
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUp, FollowUpPolicy, stored_judging
+from decmesh.metrics.judging.follow_up import FollowUp, FollowUpPolicy, can_follow, stored_judging
+from decmesh.metrics.judging.leaderless_text import final_stretches
+from decmesh.metrics.network.leaderless import Leaderless
 from decmesh.metrics.summary import Summary, write_summary
 from decmesh.recording.arrays import Recording
 from decmesh.recording.files import MCAP, UnreadableError
@@ -35,6 +37,8 @@ class FinishedRun(NamedTuple):
     source: RecordSource
     recording: Recording
     summary: Summary
+    leaderless: tuple[Leaderless, ...] = ()
+    """The stretches without a single leader that its verdict names."""
 
     @property
     def trajectory(self) -> Trajectory:
@@ -45,6 +49,12 @@ class FinishedRun(NamedTuple):
     def follow_up(self) -> FollowUp:
         """The result of its follow-up; one of no duration if it had none."""
         return stored_judging(self.recording.facts).follow_up or FollowUp(0.0)
+
+    @property
+    def omits_follow_up(self) -> bool:
+        """Whether it had no follow-up, although a strict run could simulate one."""
+        stored = stored_judging(self.recording.facts)
+        return stored.follow_up is None and can_follow(self.trajectory.scenario)
 
 
 def open_spool(folder: Path) -> RecordSource | None:
@@ -84,7 +94,8 @@ def summarise_run(
     analysis = RunAnalysis(
         recording, follow_up=policy, strict=strict, allow=allow, launched=launched
     )
-    return FinishedRun(source, analysis.judged_recording, analysis.summary)
+    leaderless = final_stretches(analysis, analysis.follow_up, analysis.allow)
+    return FinishedRun(source, analysis.judged_recording, analysis.summary, leaderless)
 
 
 def write(

@@ -10,7 +10,6 @@ from decmesh.metrics.judging.judgement import Reason, status_for
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.metrics.judging.verdict_text import verdict_text
 from decmesh.metrics.results import FinishedRun
-from decmesh.metrics.summary import Summary
 from decmesh.text.overview import COLOURS, labelled_grid, overview
 from decmesh.text.realtime_table import realtime_table
 from decmesh.text.table_ii import report
@@ -26,11 +25,13 @@ def run_output(run: FinishedRun, title: str = "Result", *, verbose: bool = False
 
 
 def verdict_output(
-    runs: Sequence[Summary], reasons: Sequence[Reason], hint: str = "", *, verbose: bool = False
+    runs: Sequence[FinishedRun], reasons: Sequence[Reason], hint: str = "", *, verbose: bool = False
 ) -> Table:
     """Render the line `Verdict` for the runs of one scenario, from the reasons that count."""
-    warnings = (RunVerdict(**entry) for run in runs for entry in run["verdicts"])
-    text = verdict_text(reasons, warnings, len(runs[0]["requirements"]), verbose=verbose)
+    warnings = (RunVerdict(**entry) for run in runs for entry in run.summary["verdicts"])
+    requirements = len(runs[0].summary["requirements"])
+    leaderless = [stretch for run in runs for stretch in run.leaderless]
+    text = verdict_text(reasons, warnings, requirements, leaderless=leaderless, verbose=verbose)
     grid, colour = labelled_grid(), COLOURS[status_for(reasons)]
     grid.add_row("Verdict", Text(f"{text}; {hint}" if hint else text), style=colour)
     return grid

@@ -5,6 +5,8 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from decmesh.metrics.judging.judgement import Reason, status_for
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
+from decmesh.metrics.judging.leaderless_text import leaderless_text, with_leaderless
+from decmesh.metrics.network.leaderless import Leaderless
 from protocol.counts import counted
 
 SHOWN_PER_KIND = 8
@@ -18,10 +20,11 @@ def verdict_text(
     warnings: Iterable[RunVerdict] = (),
     requirements: int = 0,
     *,
+    leaderless: Sequence[Leaderless] = (),
     verbose: bool = False,
 ) -> str:
     """Return the status and the `main_reason`, e.g. `FAIL: the body fell at 1.2 s [fall]`."""
-    reason = main_reason(reasons, warnings, requirements, verbose=verbose)
+    reason = main_reason(reasons, warnings, requirements, leaderless=leaderless, verbose=verbose)
     return f"{status_for(reasons).name}: {reason}"
 
 
@@ -30,23 +33,28 @@ def main_reason(
     warnings: Iterable[RunVerdict] = (),
     requirements: int = 0,
     *,
+    leaderless: Sequence[Leaderless] = (),
     verbose: bool = False,
 ) -> str:
     """Explain a status by the reasons that its gate counts, or a pass by what was checked."""
     if not reasons:
         met = f" and met {counted(requirements, 'requirement')}" if requirements else ""
         messages = {warning.kind: warning.message for warning in warnings}
-        late = messages.get(VerdictKind.LATE_FAULT)
-        caveat = f", but {late.partition('; ')[0]}" if late else ""
+        caveats = [f"had {leaderless_text(leaderless)}"] if leaderless else []
+        if late := messages.get(VerdictKind.LATE_FAULT):
+            caveats.append(late.partition("; ")[0])
+        caveat = f", but {', and '.join(caveats)}" if caveats else ""
         if verbose and messages:
             return f"the robot stood{met}{caveat} (not counted: {', '.join(messages)})"
-        despite = " despite failed elections" if VerdictKind.FAILED_ELECTIONS in messages else ""
+        has_failures = VerdictKind.FAILED_ELECTIONS in messages
+        despite = " despite failed elections" if has_failures and not leaderless else ""
         return f"the robot stood{met}{despite}{caveat}{_other_warnings_text(messages)}"
     first, *others = reasons
     text = first.message
     if first.kind is not None:  # The warning's own line has its causes and its fix.
         text = _with_kind(text.partition("; ")[0], first.kind)
-    return f"{text} (and {counted(len(others), 'more reason')})" if others else text
+    text += f" (and {counted(len(others), 'more reason')})" if others else ""
+    return with_leaderless(text, leaderless)
 
 
 def _other_warnings_text(kinds: Iterable[str]) -> str:

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
+from decmesh.metrics.judging.leaderless_text import final_stretches
 from decmesh.metrics.judging.verdict_text import main_reason
 from decmesh.report.comparison.differences import Trait, differences
 from decmesh.report.comparison.measures import measure_rows, notes_on
@@ -55,11 +56,13 @@ def _table(title: str, caption: str, header: Sequence[str], rows: Sequence[Trait
 
 
 def _reasons(runs: Sequence[ReportedRun]) -> list[tuple[str, str]]:
-    """Return each verdict other than a pass, with its runs, and its main reason."""
+    """Return each verdict other than a plain pass, with its runs, and its main reason."""
     folders: dict[tuple[str, str], list[str]] = {}
     for run in runs:
-        if reasons := run.analysis.judgement.counted(run.analysis.gate):
-            verdict = run.analysis.status.name, main_reason(reasons)
+        analysis = run.analysis
+        leaderless = final_stretches(analysis, analysis.follow_up, analysis.allow)
+        if (reasons := analysis.judgement.counted(analysis.gate)) or leaderless:
+            verdict = analysis.status.name, main_reason(reasons, leaderless=leaderless)
             folders.setdefault(verdict, []).append(run.folder)
     return [
         (one_line(f"{status} ({', '.join(names)})"), one_line(f"{reason}."))

@@ -8,7 +8,9 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.judgement import Status, status_for
 from decmesh.metrics.judging.kinds import Category, VerdictKind
+from decmesh.metrics.judging.leaderless_text import reported
 from decmesh.metrics.judging.limp_fall import Fall, fall_of
+from decmesh.metrics.network.leaderless import Leaderless
 
 
 def outcome_values(analysis: RunAnalysis) -> Numbers:
@@ -43,6 +45,7 @@ class Outcome(NamedTuple):
     """The crashes of custom code in the run and its follow-up, which can cause the main failure."""
     follow_up: FollowUp | None = None
     fall: Fall | None = None
+    leaderless: tuple[Leaderless, ...] = ()
 
     @classmethod
     def of(cls, run: JudgedRun, allow: Iterable[str], *, strict: bool) -> Self:
@@ -72,4 +75,5 @@ class Outcome(NamedTuple):
             controller_faults=tuple(dict.fromkeys(faults)),
             follow_up=follow_up,
             fall=run.numbers["fall"],
+            leaderless=reported(run.leaderless, gate.allowed),
         )

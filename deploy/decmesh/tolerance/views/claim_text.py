@@ -2,6 +2,7 @@
 
 from math import floor
 
+from decmesh.metrics.judging.leaderless_text import ADVICE, run_count_text
 from decmesh.tolerance.plans.claims import HEALING_S, KINDS, Unit
 from decmesh.tolerance.searches.loss import CONFIDENCE, FAILURE_PROBABILITY
 from decmesh.tolerance.searches.results import ClaimResult, StressResult
@@ -77,7 +78,7 @@ def _coverage(claim: ClaimResult) -> str:
     if claim.unrecovered:
         text += f"; {claim.unrecovered:,} ended away from the fault-free motion"
     elections = election_text(claim.failed_elections, claim.elections)
-    return f"{text}; {elections}" if elections else text
+    return "; ".join([text, *filter(None, [elections, run_count_text(claim.leaderless)])])
 
 
 def _range(kind: str, limit: float) -> str:
@@ -115,7 +116,12 @@ def claims_meaning(result: StressResult) -> list[str]:
         if claim.status == "holds":
             is_impairment = KINDS[claim.kind].impairment is not None
             groups.setdefault(meanings[is_impairment], []).append(claim.claim)
-    return [
+    lines = [
         f"{', '.join(claims)}: {meaning}, at {confidence} confidence."
         for meaning, claims in groups.items()
     ]
+    if names := [
+        each.claim for each in result.claims if each.status == "holds" and each.leaderless
+    ]:
+        lines.append(f"{', '.join(names)}: the robot can end without a single leader; {ADVICE}.")
+    return lines

@@ -1,0 +1,68 @@
+"""The report of a robot that ends without a single leader: in its verdict, a note and a count.
+
+It changes no status. A user who allows `failed-elections` has accepted it, and gets no report.
+"""
+
+from collections.abc import Collection, Sequence
+
+from decmesh.metrics.judging.follow_up import FollowUp
+from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.metrics.network.leaderless import Leaderless
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.recording.time_range import EXCERPT
+from protocol.counts import counted
+
+ADVICE = 'a requirement such as "leader_max_ms <= 3000" makes that a failure'
+_STATES = {"none": "no leader", "several": "several leaders", "varying": "no single leader"}
+
+
+def final_stretches(
+    run: RunMetrics, follow_up: FollowUp | None, allow: Collection[str] = ()
+) -> tuple[Leaderless, ...]:
+    """Return the stretch that ends the follow-up, or else the run, for each leg that has one."""
+    if run.trajectory.ending == EXCERPT:
+        return ()
+    by_side = {stretch.side: _with_next_leader(stretch, run) for stretch in run.leaderless}
+    if follow_up is not None:
+        by_side |= {stretch.side: stretch for stretch in follow_up.leaderless or ()}
+    return reported(list(by_side.values()), allow)
+
+
+def _with_next_leader(stretch: Leaderless, run: RunMetrics) -> Leaderless:
+    leg = run.legs[stretch.side] if stretch.side else run
+    if (tick := leg.next_leader_tick) is None:
+        return stretch
+    return stretch._replace(end_s=round(tick * run.trajectory.tick_s, 9), has_ended=True)
+
+
+def reported(stretches: Sequence[Leaderless], allow: Collection[str]) -> tuple[Leaderless, ...]:
+    """Return the stretches, unless the allowed kinds of warnings cover them."""
+    return () if VerdictKind.FAILED_ELECTIONS in allow else tuple(stretches)
+
+
+def leaderless_text(stretches: Sequence[Leaderless]) -> str:
+    """Return e.g. `no leader from 1.6 s on`."""
+    return " and ".join(_stretch_text(each, with_end=each.has_ended) for each in stretches)
+
+
+def with_leaderless(evidence: str, stretches: Sequence[Leaderless]) -> str:
+    """Append the stretches, if there are any, to the line of a verdict."""
+    return f"{evidence}; the robot had {leaderless_text(stretches)}" if stretches else evidence
+
+
+def leaderless_notes(stretches: Sequence[Leaderless]) -> list[str]:
+    """Return the note with the observed times and the requirement; none without a stretch."""
+    observed = " and ".join(_stretch_text(each, with_end=True) for each in stretches)
+    return [f"the robot had {observed}; {ADVICE}"] if stretches else []
+
+
+def run_count_text(runs: int, allow: Collection[str] = ()) -> str:
+    """Return e.g. `3 runs ended without a single leader`; empty if there is nothing to report."""
+    is_reported = runs and VerdictKind.FAILED_ELECTIONS not in allow
+    return f"{counted(runs, 'run')} ended without a single leader" if is_reported else ""
+
+
+def _stretch_text(stretch: Leaderless, *, with_end: bool) -> str:
+    place = f" in the {stretch.side} leg" if stretch.side else ""
+    end = f"to {stretch.end_s:g} s" if with_end else "on"
+    return f"{_STATES[stretch.leaders]}{place} from {stretch.from_s:g} s {end}"

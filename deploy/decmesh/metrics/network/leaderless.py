@@ -1,0 +1,68 @@
+"""The stretch without a single leader with which a run ends.
+
+1. It starts with the epoch after the last one that had a single leader. An epoch has one if its
+   election was correct, or if its decision left exactly one running board enabled, even without
+   agreement. So the stretch never exceeds the run's longest time to leader.
+2. It counts from `LEADERLESS_S` on, because a sound protocol also needs time to replace a leader.
+3. If a board does not report its elections, it may be the leader, so there is no stretch.
+
+A stretch is no failure by itself: a fixed master that is lost looks the same, and may be intended.
+"""
+
+from typing import Literal, NamedTuple
+
+import numpy as np
+
+from decmesh.metrics.network.election_latency import decision_ticks
+from decmesh.recording.epochs import Epochs, epoch_numbers
+from decmesh.recording.trajectory import Trajectory
+from protocol.robot.states import DRIVING
+
+LEADERLESS_S = 4.0
+
+
+class Leaderless(NamedTuple):
+    """The final stretch of a planar run or a leg."""
+
+    from_s: float
+    end_s: float
+    """The end of the run, or of the stretch if it `has_ended`."""
+    leaders: Literal["none", "several", "varying"]
+    """The number of leaders; `varying` if some epochs had none and the others several."""
+    side: str | None = None
+    """With two legs, `left` or `right`."""
+    has_ended: bool = False
+    """Whether a leader followed after the run. Only a follow-up shows that."""
+
+    @property
+    def duration_ms(self) -> float:
+        """The length of the stretch, which is a lower bound of `leader_max_ms`."""
+        return round(1e3 * (self.end_s - self.from_s), 6)
+
+
+def final_stretch(run: Trajectory, epochs: Epochs) -> Leaderless | None:
+    """Return the stretch of a planar run or a leg, all of whose elections can be judged."""
+    if not len(epochs.number):
+        return None
+    election, numbers = run.scenario.election, epoch_numbers(run, run.end_tick)
+    rows = np.minimum(decision_ticks(run, epochs) - run.start_tick, run.ticks - 1)
+    leaders = (np.isin(run.state[rows], DRIVING) & (run.enabled[rows] > 0)).sum(axis=1)
+    led = epochs.number[(leaders == 1) | ~epochs.failed(election)]
+    first = int(led[-1]) + 1 if len(led) else numbers.start
+    first_tick = first * election.period_ticks
+    is_long = first in numbers and run.end_tick - first_tick >= round(LEADERLESS_S / run.tick_s)
+    if not is_long or _has_unreported_board(run, first_tick):
+        return None
+    several = np.count_nonzero(leaders[epochs.number >= first])
+    return Leaderless(
+        round(first_tick * run.tick_s, 9),
+        round(run.end_tick * run.tick_s, 9),
+        "several" if several == numbers.stop - first else "varying" if several else "none",
+    )
+
+
+def _has_unreported_board(run: Trajectory, tick: int) -> bool:
+    """Return whether an electing board runs from a tick to the end, but reports no epoch at all."""
+    running = np.isin(run.state[[tick - run.start_tick, -1]], DRIVING).all(axis=0)
+    unreported = np.flatnonzero(running & (run.epoch.max(axis=0) < 0))
+    return any(board not in run.scenario.holders for board in unreported.tolist())
