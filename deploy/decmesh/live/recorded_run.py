@@ -175,7 +175,12 @@ class RecordedRun:
                 continue
             for row in np.flatnonzero(epochs.failed(self.run.scenario.election)).tolist():
                 winners = [joints[board] for board in np.flatnonzero(epochs.enabled[row])]
-                text = describe_election(epochs.number[row], winners)
+                number = epochs.number[row]
+                text = (
+                    f"epoch {number}: {winners[0]} stayed enabled, but all agreed on another board"
+                    if epochs.stale[row]
+                    else describe_election(number, winners)
+                )
                 text = f"{side} leg: {text}" if side else text
                 failed.append(EventView(int(epochs.latch_tick[row]), text, ELECTION))
         return sorted(failed, key=lambda event: event.tick)

@@ -141,7 +141,7 @@ def random_run(scenario: Scenario, ticks: int, seed: int) -> Trajectory:
     return Trajectory(**header, **log, **motion, urgency=urgency)
 
 
-Row = tuple[int, int, int, list[bool], list[float], list[int], int, list[bool]]
+Row = tuple[int, int, int, list[bool], list[float], list[int], int, list[bool], bool]
 """The fields of one epoch, in the order of `Epochs`."""
 
 
@@ -202,7 +202,14 @@ def reference_epochs(run: Trajectory) -> list[Row]:
             ]
             agreed = at_once.index(True) if True in at_once else NOT_KNOWN
         enabled = [members[board] and run.enabled[latch, board] == 1 for board in boards]
-        rows.append((number, first, latch, members, w_rad, known_after, agreed, enabled))
+        stale = (
+            election.incomplete == "keep-last"
+            and agreed != NOT_KNOWN
+            and sum(enabled) == 1
+            and not enabled[maximum[1]]
+            and any(run.round[latch, board] == rounds or not cadence for board in member_boards)
+        )
+        rows.append((number, first, latch, members, w_rad, known_after, agreed, enabled, stale))
     return rows
 
 
@@ -212,11 +219,12 @@ def reference_epochs(run: Trajectory) -> list[Row]:
     [["election.period_s=0.01"], ["run.mode=realtime", "election.period_s=0.05"]],
     ids=["lockstep", "realtime"],
 )
+@pytest.mark.parametrize("incomplete", ["each-side", "keep-last"])
 def test_epochs_with_changing_members_match_a_naive_implementation(
-    settings: list[str], seed: int
+    settings: list[str], seed: int, incomplete: str
 ) -> None:
     """This includes runs that end in the middle of an epoch."""
-    scenario = load("paper", settings)
+    scenario = load("paper", [*settings, f"election.incomplete={incomplete}"])
     run = random_run(scenario, 8 * scenario.election.period_ticks + 3 * seed, seed)
     elections, expected = required_epochs(run), reference_epochs(run)
     assert not elections.crashed.any()
@@ -238,4 +246,5 @@ def blank_epochs(count, boards):
         agreed_after=np.full(count, NOT_KNOWN),
         enabled=np.zeros(shape, np.bool_),
         crashed=np.zeros(count, np.bool_),
+        stale=np.zeros(count, np.bool_),
     )

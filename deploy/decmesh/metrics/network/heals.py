@@ -1,6 +1,6 @@
 """Recovery time: from a healed link to the next correct election.
 
-An election is correct if it reached agreement and enabled exactly one board. Recovery requires
+An election is correct if it reached agreement and is not among `Epochs.failed`. Recovery requires
 agreement even in a quorum election, because a majority can elect a leader despite a cut link.
 """
 
@@ -31,8 +31,8 @@ class HealTiming(NamedTuple):
     tick: int
     """Tick of the command."""
     correct_election_s: float | None
-    """Simulated time until the next election was decided with agreement and exactly one winner;
-    None if none was."""
+    """Simulated time until the next election was decided with agreement and exactly one winner,
+    which is not a stale leader; None if none was."""
 
 
 def heal_timings(run: Trajectory, epochs: Epochs | None, heals: list[Heal]) -> list[HealTiming]:
@@ -77,7 +77,7 @@ def correct_election_tick(
     first, end = np.searchsorted(epochs.first_tick, [opens, ticks.stop - duration])
     for block in blocks(int(end - first), SEARCH_ROWS):
         rows = slice(first + block.start, first + block.stop)
-        correct = epochs.agreed(rows) & (epochs.enabled[rows].sum(axis=1) == 1)
+        correct = epochs.agreed(rows) & ~epochs.failed(run.scenario.election, rows)
         if member is not None:
             correct &= epochs.members[rows, member]
         if correct.any():

@@ -40,8 +40,8 @@ class PlugTiming(NamedTuple):
     rejected: str | None = None
     """Why a scheduled module could not be attached; otherwise None."""
     correct_election_s: float | None = None
-    """Time until the decision of its first election with agreement and exactly one winner; None if
-    it took part in none."""
+    """Time until the decision of its first election with agreement and exactly one winner, which is
+    not a stale leader; None if it took part in none."""
 
 
 def plug_timings(run: Trajectory, epochs: Epochs | None) -> list[PlugTiming]:

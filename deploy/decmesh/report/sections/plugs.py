@@ -23,7 +23,7 @@ def plugs(runs: Sequence[ReportedRun]) -> Iterator[Section]:
     caption = (
         "Simulated time from each plug until the board first drove its joint, and until the "
         "decision of the first election, and of the first correct one, that it took part in. A "
-        "correct election has agreement and exactly one winner."
+        "correct election has agreement and exactly one winner, which is not a stale leader."
     )
     if any(len(run.analysis.plugs) > ROWS_MAX for run in runs):
         caption += f" The table shows the first {ROWS_MAX} of a run; summary.json has all."
@@ -58,7 +58,7 @@ def heal_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
             rows.append((run, [links, f"{heal.tick * tick_s:.3f}", _ms(heal.correct_election_s)]))
     caption = (
         "Simulated time from each heal until the next election was decided with agreement and "
-        "exactly one winner."
+        "exactly one winner, which is not a stale leader."
     )
     if any(len(run.analysis.heals) > ROWS_MAX for run in runs):
         caption += f" The table shows the first {ROWS_MAX} of a run; summary.json has all."
