@@ -1,0 +1,49 @@
+"""Fractions of elections as requirements see them: with the epochs that an outage left empty.
+
+An epoch without any board holds no election, so the stored measures omit it. A requirement counts
+it as an election without agreement and without a winner, wherever that makes the value worse. So an
+outage never dilutes the elections with several winners.
+
+The epochs in which the boards start up again belong to the outage. Epochs that are empty without an
+outage do not count, because healthy firmware may begin to report its elections late.
+"""
+
+import numpy as np
+
+from decmesh.metrics.judging.lasting_faults import electing_outages
+from decmesh.metrics.measures.names import measure_of
+from decmesh.metrics.measures.record import ElectionFraction
+from decmesh.metrics.measures.values import worse_value
+from decmesh.metrics.posture.indices import NEVER
+from decmesh.metrics.run_metrics import RunMetrics
+
+OUTAGE_NOTE = ", counting the epochs in which an outage left no board"
+
+
+def fraction_with_outages(run: RunMetrics, name: str) -> float | None:
+    """Return a fraction of the elections of a planar robot or a leg; None if it had none."""
+    fraction, held = measure_of(name).formula, run.elections
+    assert isinstance(fraction, ElectionFraction)
+    if held is None:
+        return None
+    empty, rounds = _outage_epochs(run), held.rounds_to_agreement
+    due = held._replace(
+        epochs=held.epochs + empty,
+        enabled_0=held.enabled_0 + empty,
+        rounds_to_agreement=rounds | {NEVER: rounds[NEVER] + empty},
+    )
+    return worse_value(name, [fraction.of(held), fraction.of(due)])
+
+
+def _outage_epochs(run: RunMetrics) -> int:
+    """Count the empty epochs from the start of each outage to the first election after its end."""
+    outages = list(electing_outages(run.trajectory))
+    if not outages or run.epochs is None or run.time_to_leader is None:
+        return 0
+    period, held = run.trajectory.scenario.election.period_ticks, run.epochs.first_tick
+    empty = np.setdiff1d(run.time_to_leader.epoch * period, held)
+    previous_election = np.append(-1, held)[np.searchsorted(held, empty)]
+    counted = np.zeros(len(empty), dtype=bool)
+    for outage in outages:
+        counted |= (outage.first_tick < empty + period) & (previous_election <= outage.end_tick)
+    return int(counted.sum())
