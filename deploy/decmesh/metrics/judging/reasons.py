@@ -23,8 +23,10 @@ def run_reasons(
     """Yield the reasons of a run, except those of its follow-up and its ending."""
     if line := full_disk_line(run.trajectory):
         yield Reason(Category.HOST_LIMIT, line)
+    # Each leg with failed elections has one such warning, in the order of the legs.
+    warned_legs = (leg for leg in run.legs.values() or [run] if leg.election_failures)
     for reason in map(Reason.of, warnings):
-        if reason.kind == VerdictKind.FAILED_ELECTIONS and is_faulty(run, reason.message):
+        if reason.kind == VerdictKind.FAILED_ELECTIONS and is_faulty(next(warned_legs)):
             yield reason._replace(category=Category.FAULTY_ELECTIONS)
         else:
             yield reason

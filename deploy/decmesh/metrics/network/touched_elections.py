@@ -1,0 +1,50 @@
+"""The elections that an injected fault touched. These are excused under every protocol.
+
+A fault *touches* each election in which it could keep a vote or a board away, however that election
+failed, and whatever happened elsewhere in the run. Pushes, duplicated frames, motor faults and slow
+clocks touch none.
+"""
+
+from typing import NamedTuple
+
+from decmesh.metrics.network.election_suspects import Suspects, prolonged
+from decmesh.metrics.network.failed_elections import FailedElections
+from decmesh.tabular.columns import Flags
+
+
+class Reach(NamedTuple):
+    """The failed elections that each kind of fault can touch while it acts; None means all."""
+
+    losses: Flags
+    cuts: Flags | None = None
+    delays: Flags | None = None
+    board_faults: Flags | None = None
+    overloads: Flags | None = None
+    after_ticks: int = 0
+    """The time by which the effect outlasts a cut, an outage or the change of a module."""
+
+
+def attribute_touched(
+    failed: FailedElections, suspects: Suspects, reach: Reach, paused: Flags | None
+) -> None:
+    """Attribute each unexplained election to the faults that touched it, if there are any."""
+    before = failed.unexplained.copy()
+    for group, only in (
+        (prolonged(suspects.dead_links, reach.after_ticks), reach.cuts),
+        (prolonged(suspects.absences, reach.after_ticks), None),
+        ([*suspects.rule_failures, *suspects.silences], None),
+    ):
+        failed.attribute(group, among=before, only=only)
+    failed.attribute_to_pauses(paused)
+    before = failed.unexplained.copy()
+    failed.attribute(suspects.board_faults, only=reach.board_faults)
+    changes = prolonged(suspects.module_changes, reach.after_ticks)
+    failed.attribute([*changes, *suspects.overruns], among=before)
+    failed.attribute(suspects.breakdowns)
+    failed.attribute(suspects.overloads, only=reach.overloads)
+    # A light loss explains only a few elections, so it is tried again once others have a cause.
+    while count := failed.unexplained.sum():
+        failed.attribute(suspects.losses, only=reach.losses)
+        failed.attribute(suspects.delays, only=reach.delays)
+        if failed.unexplained.sum() == count:
+            break
