@@ -14,6 +14,7 @@ import msgspec
 from decmesh.metrics.injected.lost_events import LostEvent
 from decmesh.metrics.injected.obstacles import Obstacle
 from decmesh.metrics.injected.program_faults import ignored_fault_warning
+from decmesh.metrics.judging.caveats import run_caveats
 from decmesh.metrics.judging.durations import lasting_end, leader_end
 from decmesh.metrics.judging.faded_chatter import without_chatter
 from decmesh.metrics.judging.follow_up import (
@@ -33,12 +34,11 @@ from decmesh.metrics.judging.gates import FAILURES, SETTLING_FAILURES, verdict_g
 from decmesh.metrics.judging.host_limit import with_host_limit
 from decmesh.metrics.judging.judgement import Gate, Judgement, Reason, Status, judge
 from decmesh.metrics.judging.kinds import CATEGORIES, RunVerdict, VerdictKind
-from decmesh.metrics.judging.late_elections import with_late_elections
 from decmesh.metrics.judging.late_faults import late_reason, obstacle_reason
 from decmesh.metrics.judging.lockstep_repeat import repeat_in_lockstep
 from decmesh.metrics.judging.reasons import run_reasons
 from decmesh.metrics.judging.requirement_result import RequirementResult
-from decmesh.metrics.judging.requirements import leader_wait_s, requirement_results
+from decmesh.metrics.judging.requirements import Evidence, leader_wait_s, requirement_results
 from decmesh.metrics.judging.verdicts import lost_events, verdicts
 from decmesh.metrics.measures.values import measure
 from decmesh.metrics.run_metrics import RunMetrics
@@ -214,11 +214,14 @@ class RunAnalysis(RunMetrics):
 
     def requirement_results(self, texts: Iterable[str]) -> list[RequirementResult]:
         """Judge the run by any requirements."""
+        return requirement_results(self, texts, self.evidence)
+
+    @property
+    def evidence(self) -> Evidence:
+        """The caveats of the run, and the values of its follow-up."""
         follow_up = self.follow_up or FollowUp(0.0)
-        results = requirement_results(
-            self, texts, self.verdicts, falls_later=follow_up.fell, allow=self.allow
-        )
-        return [with_late_elections(result, follow_up) for result in results]
+        caveats = run_caveats(self, self.verdicts, falls_later=follow_up.fell, allow=self.allow)
+        return Evidence(caveats, follow_up.limited_values or {}, follow_up.election_values or {})
 
     @cached_property
     def judgement(self) -> Judgement:

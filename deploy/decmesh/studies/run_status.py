@@ -4,18 +4,18 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
+from decmesh.evaluation.rule_versions import RULES, StoredRun, check_version
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.judgement import Gate, Judgement, Reason, judge
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from plant_server.session.record import COMPLETE
-from protocol.robot.scenario import Scenario
 
 FAILED = "failed"
 """The ending of a run that was invalid, crashed or had a controller fault."""
 ERRORS_SHOWN = 5
 COLLAPSE_CHECKED = "collapse_checked"
-"""Key of a journal entry whose release counted a collapse as a fall."""
+"""Key of an entry without a version whose release counted a collapse as a fall."""
 LEAN_MAX_DEG2_S = 1000.0
 """A trunk that tips over exceeds this integral of the squared lean; the paper's rise does not."""
 
@@ -73,21 +73,22 @@ def status_in(row: dict[str, Any]) -> RunStatus:
     return RunStatus(row["ending"], row.get("verdicts"), row.get("failure"))
 
 
-def stored_status(scenario: Scenario, entry: dict[str, Any]) -> RunStatus:
-    """Read the status from a journal entry. Raises KeyError if the run must be repeated.
+def stored_status(run: StoredRun, entry: dict[str, Any]) -> RunStatus:
+    """Read the status from a journal entry. Raises KeyError or ValueError if it is outdated.
 
     Earlier releases stored no verdicts, and stored a controller fault or a collapse as a complete
     run.
     """
-    status = status_in(entry)
+    scenario, status = run.scenario, status_in(entry)
     if status.verdicts is None and scenario.rig.sources:
         raise KeyError("verdicts")
-    if status.ending == COMPLETE and COLLAPSE_CHECKED not in entry:
+    if status.ending == COMPLETE and entry.keys().isdisjoint((RULES, COLLAPSE_CHECKED)):
         lean_deg2_s = (entry.get("lean_deg") or 0.0) ** 2 * entry.get("ended_s", 0.0)
         can_hit_stop = scenario.event_ticks and any(board.stops for board in scenario.boards)
         lost_posture = gates.COLLAPSE_SIGNS.intersection(status.kinds)
         if lost_posture or can_hit_stop or lean_deg2_s > LEAN_MAX_DEG2_S:
             raise KeyError(COLLAPSE_CHECKED)
+    check_version(entry, run)
     return status
 
 

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from decmesh.evaluation import repeat_case
+from decmesh.evaluation import rule_versions
 from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.failure import FailedError
 from decmesh.metrics.analysis import RunAnalysis
@@ -17,7 +17,6 @@ from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.plans.claims import parse_claim
 from decmesh.tolerance.plans.options import StressOptions
 from decmesh.tolerance.stress_test import StressTest
-from decmesh.tolerance.trials import trial
 from decmesh.tolerance.views.junit import junit_cases
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import FAULTS
@@ -204,8 +203,8 @@ def test_a_small_budget_names_the_fault_types_that_it_did_not_reach(stress):
 @pytest.mark.slow
 def test_outcomes_under_other_rules_are_not_reused(stress, monkeypatch):
     stress(runs=6, pool=(first := Pool()))
-    monkeypatch.setattr(trial, "RULES", trial.RULES + 1)
-    monkeypatch.setattr(repeat_case, "RULES", trial.RULES)
+    change = rule_versions.Change(rule_versions.current_version() + 1, "all", lambda _run: True)
+    monkeypatch.setattr(rule_versions, "CHANGES", (change,))
     stress(runs=6, pool=(second := Pool()))
     assert first.runs == second.runs
 

@@ -10,10 +10,11 @@ two cases:
 A scenario that requests no outage misses none.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from statistics import fmean
 from typing import Any, NamedTuple
 
+from decmesh.evaluation.rule_versions import command_count
 from decmesh.metrics.injected.faults import FaultKind
 from decmesh.metrics.judging.caveats import CAVEATS, NO_OUTAGE
 from decmesh.metrics.measures.names import measure_of
@@ -22,7 +23,6 @@ from decmesh.metrics.posture.indices import split_side
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.studies.study.requirements import CAVEAT_NAMES, EVIDENCE
 from protocol.robot.events import Unplug
-from protocol.robot.scenario import Scenario
 
 OUTAGE_CAVEATS = {
     measure: name
@@ -32,7 +32,7 @@ OUTAGE_CAVEATS = {
 }
 """The measures that need an outage, and the caveat that concerns each."""
 LEADER_LOST = "leader_lost"
-"""Key of `leader_evidence` in the evidence of a row. Release 0.6.0 did not store it."""
+"""Key of `leader_evidence` in the evidence of a row."""
 
 
 class MissedOutages(NamedTuple):
@@ -45,9 +45,9 @@ class MissedOutages(NamedTuple):
 
 def misses_outage(row: dict[str, Any], measure: str) -> bool:
     """Return whether a measure of a run lacks an outage that it should have covered."""
-    if measure not in OUTAGE_CAVEATS or EVIDENCE not in row:
+    if measure not in OUTAGE_CAVEATS:
         return False
-    was_not_applied = OUTAGE_CAVEATS[measure] in row[EVIDENCE][CAVEAT_NAMES]
+    was_not_applied = OUTAGE_CAVEATS[measure] in _caveats(row)
     return was_not_applied or _leader_lost(row, measure) is False
 
 
@@ -62,13 +62,13 @@ def missed_outages(valid: Sequence[dict[str, Any]], measure: str) -> MissedOutag
 
 def requests_no_outage(row: dict[str, Any], measure: str) -> bool:
     """Return whether a fail-over time is 0 because the scenario unplugs no electing board."""
-    return measure in _unexplained_zeros(row) and _leader_lost(row, measure) is None
+    return measure in unexplained_zeros(row) and _leader_lost(row, measure) is None
 
 
 def leader_evidence(run: RunMetrics, row: dict[str, Any]) -> dict[str, dict[str, bool]]:
     """Return whether a leader was lost, for each fail-over time that is 0 despite an unplug."""
-    names = _unexplained_zeros(row)
-    if not names or not _has_unplug(run.trajectory.scenario):
+    names = unexplained_zeros(row)
+    if not names or not command_count(run.trajectory.scenario, Unplug):
         return {}
     lost = {}
     for name in names:
@@ -79,13 +79,9 @@ def leader_evidence(run: RunMetrics, row: dict[str, Any]) -> dict[str, dict[str,
     return {LEADER_LOST: lost}
 
 
-def lacks_outage_evidence(row: dict[str, Any], scenario: Scenario, measured: Iterable[str]) -> bool:
-    """Return whether a row of an earlier release leaves `misses_outage` open for some measure."""
-    names = OUTAGE_CAVEATS.keys() & measured
-    if EVIDENCE not in row:
-        return bool(names and (scenario.event_ticks or scenario.link_faults))
-    is_open = LEADER_LOST not in row[EVIDENCE] and not names.isdisjoint(_unexplained_zeros(row))
-    return is_open and _has_unplug(scenario)
+def _caveats(row: dict[str, Any]) -> Sequence[str]:
+    caveats: Sequence[str] = row.get(EVIDENCE, {}).get(CAVEAT_NAMES, ())
+    return caveats
 
 
 def _leader_lost(row: dict[str, Any], measure: str) -> bool | None:
@@ -93,20 +89,14 @@ def _leader_lost(row: dict[str, Any], measure: str) -> bool | None:
     return lost
 
 
-def _unexplained_zeros(row: dict[str, Any]) -> list[str]:
+def unexplained_zeros(row: dict[str, Any]) -> list[str]:
     """Name the fail-over times of a row that are 0 although no caveat concerns them."""
-    caveats = row[EVIDENCE][CAVEAT_NAMES] if EVIDENCE in row else ()
+    caveats = _caveats(row)
     return [
         name
         for name, caveat in OUTAGE_CAVEATS.items()
         if measure_of(name).kind is Kind.FAILOVER and row.get(name) == 0 and caveat not in caveats
     ]
-
-
-def _has_unplug(scenario: Scenario) -> bool:
-    commands = [event.command for event in scenario.events]
-    commands += [event.action.command for event in scenario.leader_events]
-    return any(isinstance(command, Unplug) for command in commands)
 
 
 def _requests_electing_outage(leg: RunMetrics) -> bool:

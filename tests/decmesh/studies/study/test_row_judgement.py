@@ -50,8 +50,10 @@ def test_a_row_of_an_earlier_release_passes_only_without_faults():
         entry = SCENARIO_RUNS.encode(run_task(task := task_of(*settings)))
         del entry[EVIDENCE]
         row = SCENARIO_RUNS.decode(task, entry)
-        assert row_judgement(row, task.scenario).status(gates.DEFAULT) == status
-    assert SCENARIO_RUNS.decode(task_of(strict=True), entry) == row
+        assert row_judgement(row).status(gates.DEFAULT) == status
+    assert SCENARIO_RUNS.decode(task_of(strict=True), entry) == SCENARIO_RUNS.decode(
+        task_of(), entry
+    )
     with pytest.raises(KeyError):
         SCENARIO_RUNS.decode(task_of("link.loss=0.001", strict=True), entry)
 

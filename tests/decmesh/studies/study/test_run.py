@@ -188,6 +188,7 @@ def test_an_entry_without_a_requested_latency_is_not_reused() -> None:
 def test_an_entry_without_verdicts_is_reused_unless_it_may_hide_a_fault() -> None:
     entry = {"ending": "fell", "TS_settling_paper_s": 8.99}
     row = SCENARIO_RUNS.decode(StudyTask(0, load("paper"), further=False), entry)
+    assert (row.pop("ranked"), row.pop("evidence")["reasons"]) == ({}, [["fatal", None]])
     assert row == {"ending": "fell", "fell": 1, "TS_settling_paper_s": None, "verdicts": None}
     with pytest.raises(KeyError):
         SCENARIO_RUNS.decode(StudyTask(0, load("hysteresis"), further=False), entry)

@@ -1,0 +1,111 @@
+"""The one rule for reusing a stored verdict, in tests, searches and studies.
+
+Each journal entry stores the version of the rules that judged it. It is reused unless a later
+change can affect it. When a stored result could differ from a new one, add a line to `CHANGES` with
+the next version. In doubt, let it affect too much: that only costs a repeat.
+"""
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from decmesh.metrics.judging.late_elections import is_limited_later
+from decmesh.metrics.measures.names import measure_of
+from decmesh.metrics.measures.record import Kind
+from decmesh.metrics.network.leaderless import LEADERLESS_S
+from decmesh.scenario.requirements import parse_requirement
+from decmesh.sweep.journal import Entry
+from protocol.robot.events import LinkChange, Unplug
+from protocol.robot.scenario import Scenario
+
+RULES = "rules"
+"""Key of the version in an entry."""
+UNVERSIONED = 12
+"""The version of an entry that stores none, as up to release 0.8.0.
+
+The keys of trials contain this number. It never changes, so that their journals stay valid.
+"""
+
+
+class StoredRun(NamedTuple):
+    """The facts that decide whether a change can affect an entry."""
+
+    scenario: Scenario
+    """It has the current requirements."""
+    is_followed: bool = False
+    blames_elections: bool = False
+    """Whether elections of the run or its follow-up may have failed without an excuse."""
+    leaderless_s_max: float = 0.0
+    """An upper bound of the time for which its elections failed in a row."""
+
+    @property
+    def required(self) -> list[str]:
+        """The names of the required measures."""
+        return [parse_requirement(text).measure for text in self.scenario.requirements]
+
+
+class Change(NamedTuple):
+    """A change of the rules, and the entries of earlier versions that it outdates."""
+
+    version: int
+    subject: str
+    affects: Callable[[StoredRun], bool]
+
+
+def command_count(scenario: Scenario, *kinds: type) -> int:
+    """Count the scheduled commands of some kinds, including those for the leader."""
+    commands = [event.command for event in scenario.events]
+    commands += [event.action.command for event in scenario.leader_events]
+    return sum(isinstance(command, kinds) for command in commands)
+
+
+def _can_lose_all_boards(scenario: Scenario) -> bool:
+    """Return whether outages may leave an election without a board. Each leg has its own."""
+    needed = 1 if scenario.has_two_legs else len(scenario.boards) - len(scenario.sockets)
+    return command_count(scenario, Unplug) >= needed
+
+
+def _limits_follow_up(run: StoredRun) -> bool:
+    return run.is_followed and any(is_limited_later(name, run.scenario) for name in run.required)
+
+
+def _counts_empty_epochs(run: StoredRun) -> bool:
+    kinds = [measure_of(name).kind for name in run.required]
+    return Kind.ELECTION_FRACTION in kinds and _can_lose_all_boards(run.scenario)
+
+
+def _may_end_leaderless(run: StoredRun) -> bool:
+    may_fail_later = run.is_followed and command_count(run.scenario, LinkChange, Unplug) > 0
+    is_long = run.leaderless_s_max >= LEADERLESS_S
+    return run.scenario.election.enabled and (
+        is_long or may_fail_later or _can_lose_all_boards(run.scenario)
+    )
+
+
+CHANGES = (
+    Change(13, "the recovery of custom elections", lambda run: run.scenario.has_custom_election),
+    Change(13, "the excuses of built-in elections", lambda run: run.blames_elections),
+    Change(13, "stale leaders", lambda run: run.scenario.election.incomplete == "keep-last"),
+    Change(13, "limits in the follow-up", _limits_follow_up),
+    Change(13, "epochs without a board", _counts_empty_epochs),
+    Change(13, "an end without a leader", _may_end_leaderless),
+)
+
+
+def current_version() -> int:
+    """Return the version of today's rules."""
+    return max(change.version for change in CHANGES)
+
+
+def with_version(entry: Entry) -> Entry:
+    """Mark a new entry with the current version."""
+    return {**entry, RULES: current_version()}
+
+
+def check_version(entry: Entry, run: StoredRun) -> None:
+    """Raise ValueError if today's rules could judge a stored run differently."""
+    version = entry.get(RULES, UNVERSIONED)
+    if not isinstance(version, int) or version > current_version():
+        raise ValueError(f"unknown version {version!r} of the rules")
+    for change in CHANGES:
+        if change.version > version and change.affects(run):
+            raise ValueError(f"the rules on {change.subject} have changed")
