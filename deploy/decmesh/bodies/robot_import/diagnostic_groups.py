@@ -16,6 +16,9 @@ class DiagnosticGroups:
         """Record that `output` applies to `names`, which may be empty."""
         self._names.setdefault(statement, {}).update(dict.fromkeys(names))
 
+    def __contains__(self, statement: str) -> bool:
+        return bool(self._names.get(statement))
+
     def lines(self) -> tuple[str, ...]:
         """Return one line for each statement that has names."""
         return tuple(

@@ -7,7 +7,6 @@ from decmesh.bodies.robot_import.chain import SagittalChain, path_to_world
 from decmesh.bodies.robot_import.choice import floating_base
 from decmesh.bodies.robot_import.diagnostics import TILT_DEG
 from decmesh.bodies.robot_import.model import ModelJoint, RobotModel
-from decmesh.bodies.robot_import.urdf import COUPLED
 
 
 def mechanism_changes(
@@ -20,7 +19,7 @@ def mechanism_changes(
         yield f"pitch axes inclined by up to {tilt_deg:.0f}° made lateral"
     if model.has_loops:
         yield "closed chains opened"
-    if any(note.startswith(COUPLED) for note in model.notes):
+    if model.has_couplings:
         yield "joint couplings dropped"
     root, base = path_to_world(model, moving[0].body)[-1], floating_base(model)
     in_leg = [

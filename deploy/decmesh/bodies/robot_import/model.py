@@ -27,6 +27,7 @@ from decmesh.bodies.robot_import.motors import DISABLED, IDLE, JointMotors, join
 from decmesh.bodies.robot_import.pitch_axes import SAGITTAL, oblique_hinges, pitch_hinges
 from decmesh.bodies.robot_import.series import SeriesKind, series_hinges
 from decmesh.bodies.robot_import.solids import Geometry, geometry_of
+from decmesh.bodies.robot_import.urdf import COUPLED
 from decmesh.tabular.columns import Floats
 from plant_server.body.mujoco_library import mujoco
 
@@ -112,6 +113,8 @@ class RobotModel(NamedTuple):
     motors: tuple[JointMotors, ...] = ()
     """The actuators of each joint, in the zero pose until `with_motors_at` replaces them."""
     compiled: CompiledRobot | None = None
+    has_couplings: bool = False
+    """Whether the file makes a joint follow another one."""
 
 
 def read(
@@ -162,6 +165,7 @@ def read(
         keyframe,
         tuple(motors),
         robot,
+        has_couplings=COUPLED in notes,
     )
 
 

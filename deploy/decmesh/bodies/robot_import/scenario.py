@@ -5,6 +5,8 @@ neighbours, and K_d is a multiple of that.
 """
 
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from itertools import product
 from math import degrees
 from pathlib import Path
 from textwrap import fill
@@ -234,12 +236,24 @@ def _resolved(robot: StandingRobot) -> Scenario:
     try:
         return resolved(WrittenScenario(Path("robot"), _tables(robot), [Path()]))
     except ScenarioError as error:
-        problem = str(error).removeprefix("robot: ").partition(";")[0]
-        if ".passive." not in problem and ".actuator." not in problem:
+        if not _has_invalid_joint_value(robot):
             raise
+        problem = str(error).removeprefix("robot: ").partition(";")[0]
         raise RobotError(
             f"{problem}; check the value and the segment's inertia, or lock the joint with --joints"
         ) from error
+
+
+def _has_invalid_joint_value(robot: StandingRobot) -> bool:
+    """Return whether a rejected robot is valid without its passive parts, or its rotors too."""
+    for omitted in ({"passive"}, {"passive", "actuator"}):
+        tables = _tables(robot)
+        for board, key in product(tables["board"], omitted):
+            board.pop(key, None)
+        with suppress(ScenarioError):
+            resolved(WrittenScenario(Path("robot"), tables, [Path()]))
+            return True
+    return False
 
 
 def _tables(robot: StandingRobot) -> dict[str, Any]:

@@ -124,7 +124,7 @@ def parse_stimulus(
         resolve_stimulus,
     )
 
-    amplitude = Amplitude(peak_to_peak, velocity, force)
+    amplitude = Amplitude(peak_to_peak, velocity, force, "--by", "--velocity")
     table: dict[str, Any] = {"kind": kind}
     for assignment in keys or []:
         key, separator, text = assignment.partition("=")
@@ -137,5 +137,4 @@ def parse_stimulus(
     except ValidationError as error:
         raise typer.BadParameter(next(error_lines(error, AnyStimulus))) from error
     except ResolutionError as error:
-        message = str(error).replace("peak_to_peak:", "--by:").replace("velocity:", "--velocity:")
-        raise typer.BadParameter(message.removeprefix("stimulus.")) from error
+        raise typer.BadParameter(str(error).removeprefix("stimulus.")) from error

@@ -422,21 +422,15 @@ def _load(event: LoadTable, context: EventContext) -> Load:
 def _motion(event: TiltTable | TranslationTable, context: EventContext) -> events.SupportCommand:
     """Convert a tilt or translation. Errors name the amplitude keys with their unit suffix."""
     if isinstance(event, TiltTable):
-        unit, suffixes = "rad", ("_deg", "_deg_s")
+        unit, suffix = "rad", "deg"
         amplitude = Amplitude(_rad(event.peak_to_peak_deg), _rad(event.velocity_deg_s))
     else:
-        unit, suffixes = "m", ("_m", "_m_s")
+        unit, suffix = "m", "m"
         amplitude = Amplitude(event.peak_to_peak_m, event.velocity_m_s)
-    try:
-        size, stimulus = resolve_stimulus(
-            event.stimulus, amplitude, unit=unit, folders=context.folders
-        )
-    except ResolutionError as error:
-        key, colon, reason = str(error).partition(":")
-        full_key = {"peak_to_peak": f"{key}{suffixes[0]}", "velocity": f"{key}{suffixes[1]}"}.get(
-            key, key
-        )
-        raise ResolutionError(f"{full_key}{colon}{reason}") from error
+    amplitude = amplitude._replace(
+        peak_to_peak_key=f"peak_to_peak_{suffix}", velocity_key=f"velocity_{suffix}_s"
+    )
+    size, stimulus = resolve_stimulus(event.stimulus, amplitude, unit=unit, folders=context.folders)
     if isinstance(event, TiltTable):
         return events.Tilt(size, stimulus)
     return events.Translation(size, stimulus)

@@ -125,6 +125,9 @@ class Amplitude(NamedTuple):
     velocity: float | None
     force: float = 1.0
     """For a wrench: the largest force or moment that the stimulus multiplies."""
+    peak_to_peak_key: str = "peak_to_peak"
+    velocity_key: str = "velocity"
+    """The keys or options by which errors name the first two values."""
 
 
 class SizedStimulus(NamedTuple):
@@ -169,8 +172,8 @@ def _resolve_stimulus(
         case FileTable():
             if amplitude.velocity is not None:
                 raise ResolutionError(
-                    "velocity: does not apply to a file stimulus; scale it with the peak-to-peak"
-                    " amplitude"
+                    f"{amplitude.velocity_key}: does not apply to a file stimulus; scale it with"
+                    " the peak-to-peak amplitude"
                 )
             if unit and table.normalise:
                 raise ResolutionError(
@@ -236,7 +239,7 @@ def _sines(table: SinesTable, amplitude: Amplitude) -> SizedStimulus:
 
 def _required_amplitude(amplitude: Amplitude) -> float:
     if not amplitude.peak_to_peak:
-        raise ResolutionError("peak_to_peak: a non-zero amplitude is required")
+        raise ResolutionError(f"{amplitude.peak_to_peak_key}: a non-zero amplitude is required")
     return amplitude.peak_to_peak
 
 
@@ -244,7 +247,8 @@ def _peak_to_peak(amplitude: Amplitude, extent_per_speed: float) -> float:
     """Return the peak-to-peak amplitude, either as specified or derived from the velocity."""
     if (amplitude.peak_to_peak is None) == (amplitude.velocity is None):
         raise ResolutionError(
-            "peak_to_peak: specify either this amplitude or a velocity, but not both"
+            f"{amplitude.peak_to_peak_key}: specify either this amplitude or a velocity,"
+            " but not both"
         )
     if amplitude.velocity is not None:
         return amplitude.velocity * extent_per_speed
@@ -261,6 +265,7 @@ def _time_s(out_s: float | None, amplitude: Amplitude, distance: float) -> float
     assert amplitude.velocity is not None
     if amplitude.velocity <= 0.0:
         raise ResolutionError(
-            "velocity: must be above 0; use a negative amplitude to reverse the direction"
+            f"{amplitude.velocity_key}: must be above 0; use a negative amplitude to reverse"
+            " the direction"
         )
     return distance / amplitude.velocity

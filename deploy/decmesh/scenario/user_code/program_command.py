@@ -53,12 +53,12 @@ def named_files(argv: Sequence[str], folder: Path) -> list[Path]:
     return [folder / name for name in names if os.path.isfile(folder / name)]  # noqa: PTH113 - never raises
 
 
-def params_problem(params: Mapping[str, Any]) -> str | None:
-    """Return why the parameters name no program, or None."""
+def params_problem(params: Mapping[str, Any], set_command: str = SET_COMMAND) -> str | None:
+    """Return why the parameters name no program, or None. `set_command` is the remedy."""
     command, folder = params.get(COMMAND), params.get(FOLDER, "")
     if not isinstance(command, str) or not command.strip():
         got = f" (got {command!r:.40})" if COMMAND in params else ""
-        return f"needs a command as one string{got}; {SET_COMMAND}"
+        return f"needs a command as one string{got}; {set_command}"
     if not isinstance(folder, str) or "\0" in folder:
         return f"invalid folder {folder!r:.40}; expected a path"
     try:
