@@ -2,7 +2,7 @@
 
 # ruff: noqa: PT028 - `test` is not a pytest function
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -33,8 +33,9 @@ from protocol.process.streams import one_line
 from protocol.robot.scenario import ScenarioError
 
 if TYPE_CHECKING:
-    from decmesh.acceptance.results import Check, Part, TestResult
+    from decmesh.acceptance.results import Check, TestResult
     from decmesh.acceptance.specification import Specification
+    from decmesh.acceptance.suite import Suite
 
 EXIT_CODES = {"pass": ExitCode.OK, "fail": ExitCode.VIOLATED, "inconclusive": ExitCode.INCONCLUSIVE}
 COLOURS = {"pass": "green", "fail": "red", "inconclusive": "yellow"}
@@ -80,7 +81,7 @@ def test(
         result = suite.run(deadline)
     if not result.complete:
         log(f"to resume, repeat the command with --out {quote_path(result.folder)}")
-    _write_and_print(result, junit, suite.times_s, as_json=as_json)
+    _write_and_print(result, junit, suite, as_json=as_json)
     raise suite.interruption or typer.Exit(EXIT_CODES[result.status])
 
 
@@ -135,7 +136,7 @@ def _print_check(console: PlainConsole, check: "Check") -> None:
 
 
 def _write_and_print(
-    result: "TestResult", junit: Path | None, times_s: "Mapping[Part, float]", *, as_json: bool
+    result: "TestResult", junit: Path | None, suite: "Suite", *, as_json: bool
 ) -> None:
     from decmesh.acceptance.results import junit_cases, total_line
     from decmesh.acceptance.suite import write_result
@@ -144,7 +145,8 @@ def _write_and_print(
     try:
         files.append(write_result(result))
         if junit is not None:
-            write_junit(list(junit_cases(result, times_s)), junit, name="decmesh test")
+            cases = junit_cases(result, suite.times_s, suite.repeat_notes)
+            write_junit(list(cases), junit, name="decmesh test")
             files.append(junit)
     finally:  # A result that cannot be written is still printed.
         if as_json:

@@ -51,7 +51,9 @@ class ClaimStages:
         return self._has_verdicts and bool(self._climbs)
 
     def refute(self) -> None:
-        """Run the first pass."""
+        """Recheck the failures of earlier tests, and run the first pass."""
+        for test in self._tests:
+            self._verdicts.recheck(test)
         self._drive(refute_claims(self._tests, self._budget, self._times, self._verdicts.decide))
 
     def confirm(self) -> None:

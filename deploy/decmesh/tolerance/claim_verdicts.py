@@ -1,15 +1,22 @@
-"""The result of each claim, which is saved and reported as soon as the claim is decided."""
+"""The result of each claim, which is saved and reported as soon as the claim is decided.
+
+A fault that has failed in the same folder is rechecked before any search, so that no budget or time
+limit lets a refuted claim hold. It decides the claim only if the search finds no failure itself.
+A repeated command therefore gives the same result, and a repaired robot that of a new folder.
+"""
 
 from collections.abc import Callable
 
 from decmesh.tolerance.execution import Execution
 from decmesh.tolerance.plans.fault_tables import describe_plan
-from decmesh.tolerance.plans.faults import seconds
+from decmesh.tolerance.plans.faults import Plan, seconds
 from decmesh.tolerance.searches.claim_search import ClaimTest
 from decmesh.tolerance.searches.margins import Margins
 from decmesh.tolerance.searches.results import ClaimResult, ClosestRun
 from decmesh.tolerance.trials.budget import Budget
+from decmesh.tolerance.trials.extended_trial import ExtendedResult
 from decmesh.tolerance.trials.loads import SOLE, STANCE
+from decmesh.tolerance.trials.trial import TrialResult
 from protocol.robot.scenario import Scenario
 
 
@@ -27,13 +34,30 @@ class ClaimVerdicts:
         self._late_failure = late_failure
         self._budget, self._execution = budget, execution
         self._tick_s, self._on_claim = scenario.run.tick_s, on_claim
-        self._has_two_legs = scenario.has_two_legs
+        self._scenario = scenario
+        self._still_failing: dict[ClaimTest, tuple[Plan, TrialResult | ExtendedResult]] = {}
         self._confirmed: dict[ClaimTest, ClaimResult] = {}
         self._results: dict[ClaimTest, ClaimResult] = {}
 
     def is_decided(self, test: ClaimTest) -> bool:
         """Return whether the result of a claim has been reported."""
         return test in self._results
+
+    def recheck(self, test: ClaimTest) -> None:
+        """Run the earlier failures within a claim, until one fails again."""
+        execution, runner = self._execution, self._execution.runner
+        for failure in execution.folder.earlier_failures():
+            if test in self._still_failing:
+                return
+            if (plan := test.space.plan_of(failure.fault, self._scenario)) is None:
+                continue
+            with execution.until_stopped():  # After a stop, the journal may have the next one.
+                if (outcome := runner.recheck(plan)).failed:
+                    self._still_failing[test] = plan, outcome
+                elif failure.is_extended and not plan.ends and self._late_failure() is None:
+                    extended = runner.recheck_extended(plan)
+                    if extended.outcome.failed:
+                        self._still_failing[test] = plan, extended
 
     def decide(self, test: ClaimTest) -> ClaimResult:
         """Return the result of a claim that gets no more runs."""
@@ -43,6 +67,8 @@ class ClaimVerdicts:
                 followed_s, result = result.followed_s, self._of_runs(test)
                 if not test.failures:
                     result = result._replace(followed_s=followed_s, closest=self._closest(test))
+            if result.finding is None and test in self._still_failing:
+                result = self._of_earlier_failure(test)
             if result.status == "holds":
                 result = self._with_unjudged_elections(result, test)
             self._results[test] = result
@@ -64,6 +90,17 @@ class ClaimVerdicts:
             self._confirmed[test] = result
         return self._confirmed[test]
 
+    def _of_earlier_failure(self, test: ClaimTest) -> ClaimResult:
+        plan, outcome = self._still_failing[test]
+        if isinstance(outcome, ExtendedResult):
+            finding = self._execution.findings.extended(test.claim, plan, outcome)
+            result = self._of_runs(test)
+            return result._replace(status="fails", finding=finding, followed_s=outcome.followed_s)
+        self._budget.outcomes[plan] = self._execution.outcomes[plan] = outcome
+        test.requested = [plan]
+        test.collect(self._budget)
+        return self._of_runs(test)
+
     def _of_runs(self, test: ClaimTest) -> ClaimResult:
         return self._with_coverage(self._execution.findings.claim(test, self._budget), test)
 
@@ -80,7 +117,7 @@ class ClaimVerdicts:
         if (closest := margins.closest()) is None:
             return None
         plan, load = closest
-        is_stance = load.name == SOLE and self._has_two_legs
+        is_stance = load.name == SOLE and self._scenario.has_two_legs
         return ClosestRun(
             faults=describe_plan(plan, self._tick_s),
             limit=STANCE if is_stance else load.name,
@@ -122,4 +159,5 @@ class ClaimVerdicts:
             tested_limit=limit if any(map(test.space.is_at_limit, plans)) else None,
             elections=sum(outcome.elections for outcome in outcomes),
             failed_elections=sum(outcome.failed_elections for outcome in outcomes),
+            leaderless=sum(outcome.is_leaderless for outcome in outcomes),
         )

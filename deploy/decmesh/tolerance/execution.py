@@ -1,16 +1,18 @@
 """A stress test in progress: the outcomes that are known so far, and whether it was stopped."""
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.metrics.judging.repeatability import Difference
 from decmesh.sweep.runner import Sweep
+from decmesh.tolerance.failure_log import LoggedFailure
 from decmesh.tolerance.finding_files import Findings
 from decmesh.tolerance.finding_folder import FindingFolder
 from decmesh.tolerance.plans.fault_tables import describe_plan
 from decmesh.tolerance.plans.faults import Plan
 from decmesh.tolerance.plans.options import BASELINE_RUNS
+from decmesh.tolerance.plans.stored_faults import stored_fault
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.results import Failure
 from decmesh.tolerance.trials.extended_trial import ExtendedResult
@@ -28,17 +30,19 @@ class Execution:
         subject: Subject,
         sweep: Sweep[Trial, JudgedRun],
         folder: FindingFolder,
-        allowed: Iterable[str],
+        allowed: Collection[str],
         on_run: Callable[[], object],
         on_failure: Callable[[Failure], object],
         *,
         work: WorkCount | None = None,
     ) -> None:
-        self._sweep, self._tick_s = sweep, subject.tick_s
+        self._sweep, self._tick_s, self._scenario = sweep, subject.tick_s, subject.scenario
         self._on_run, self._on_failure = on_run, on_failure
         self.runner = PlanRunner(subject, sweep, allowed, self._count_run, work)
         self.folder = folder
-        self.findings = Findings(subject, self.folder, self._with_late_effects, self.difference)
+        self.findings = Findings(
+            subject, self.folder, self._with_late_effects, self.difference, allowed
+        )
         self.runs = 0
         self.is_stopped = False
         self.interruption: BaseException | None = None
@@ -83,7 +87,7 @@ class Execution:
         if self.is_stopped:
             raise StoppedError
         extended = self.runner.extend(plan)
-        self._report(plan, extended.outcome)
+        self._report(plan, extended.outcome, is_extended=True)
         return extended
 
     def difference(self, plan: Plan) -> Difference | None:
@@ -113,7 +117,9 @@ class Execution:
         self.outcomes[plan] = outcome
         self._report(plan, outcome)
 
-    def _report(self, plan: Plan, outcome: TrialResult) -> None:
+    def _report(self, plan: Plan, outcome: TrialResult, *, is_extended: bool = False) -> None:
+        if outcome.failed and (fault := stored_fault(plan, self._scenario)):
+            self.folder.log.add(LoggedFailure(fault, self.folder.prefix, is_extended))
         targets = frozenset([*(f.target for f in plan.faults), *(i.kind for i in plan.impairments)])
         if outcome.failed and targets not in self._reported:
             self._reported.add(targets)

@@ -1,7 +1,8 @@
 """The results of the searches as tables, with a scenario file for every failure."""
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Collection
+from functools import partial
 from pathlib import Path
 
 from decmesh.metrics.judging.repeatability import Difference
@@ -44,26 +45,28 @@ class Findings:
         folder: FindingFolder,
         shown: Callable[[Plan, TrialResult], TrialResult],
         difference: Callable[[Plan], Difference | None],
+        allowed: Collection[str],
     ) -> None:
         """`shown` selects the run of a failing plan that its file is to reproduce.
 
-        `difference` compares two runs of a plan.
+        `difference` compares two runs of a plan. Each file gets the `allowed` warnings.
         """
         self._difference = difference
         self.unrepeated: dict[Path, Difference] = {}
         """The findings that did not repeat, by their files."""
         self._subject, self._folder, self._shown = subject, folder, shown
+        self._file_text = partial(subject.file_text, allow=allowed)
 
     def save(self, name: str, plan: Plan, outcome: TrialResult) -> Finding:
         """Write the scenario of a failing plan."""
         outcome = self._shown(plan, outcome)
-        text = self._subject.file_text(plan._replace(length=outcome.length), self._folder.path)
+        text = self._file_text(plan._replace(length=outcome.length), self._folder.path)
         return self._write(name, plan, outcome, text)
 
     def extended(self, claim: Claim, plan: Plan, result: ExtendedResult) -> Finding:
         """Write the scenario of a claim's plan that fails as an extended trial."""
         ticks = self._subject.failure_ticks(plan, result.followed_s)
-        text = self._subject.file_text(plan, self._folder.path, ticks)
+        text = self._file_text(plan, self._folder.path, ticks)
         return self._write(_file_stem(claim), plan, result.outcome, text)
 
     def _write(self, name: str, plan: Plan, outcome: TrialResult, text: str) -> Finding:

@@ -5,7 +5,7 @@ checksum may contain the user's work: it was edited, renamed, or written by a re
 checksums. Such files stay, and so do the scenario under test and all files that they extend.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from copy import copy
 from hashlib import sha256
@@ -17,6 +17,7 @@ from typing import Self
 from decmesh.atomic_file import atomic_text
 from decmesh.failure import writing
 from decmesh.scenario.reading import EXTENDS_MAX, find, read_toml
+from decmesh.tolerance.failure_log import FailureLog, LoggedFailure
 from protocol.robot.scenario import ScenarioError
 
 FOLDER = "findings"
@@ -30,8 +31,10 @@ class FindingFolder:
     def __init__(self, out: Path, *scenario_files: Path | None) -> None:
         """Remove the unchanged findings of an earlier test, which may no longer hold."""
         self.path, self.prefix = out / FOLDER, ""
+        self._prefixes: list[str] = []
         with writing(self.path):
             files = sorted(self.path.glob("*.toml"))
+            self.log = FailureLog(out, files)
             roots = [file for file in files if not _is_unchanged(file)]
             roots += filter(None, scenario_files)
             needed = {file for root in roots for file in with_bases(root)}
@@ -39,11 +42,18 @@ class FindingFolder:
             for file in set(files) - set(self._kept):
                 file.unlink()
 
-    def with_prefix(self, prefix: str) -> Self:
+    def with_prefix(self, prefix: str, all_prefixes: Iterable[str]) -> Self:
         """Return the same folder for one of several scenarios, whose files get this prefix."""
         folder = copy(self)
-        folder.prefix = prefix
+        folder.prefix, folder._prefixes = prefix, list(all_prefixes)  # noqa: SLF001 - a copy of self
         return folder
+
+    def earlier_failures(self) -> Iterator[LoggedFailure]:
+        """Yield those of earlier tests, unless they belong to another scenario of this test."""
+        for failure in self.log.earlier:
+            owners = filter(failure.origin.startswith, self._prefixes)
+            if max(owners, key=len, default=self.prefix) == self.prefix:
+                yield failure
 
     def write(self, name: str, text: str) -> Path:
         """Save a finding. If a kept file has its name, it gets a number, as in `loss.2.toml`."""

@@ -51,6 +51,8 @@ def test_the_extended_trial_is_the_one_that_fails_as_an_event(marginal, tmp_path
     claim = delay_claim(marginal, tmp_path / "claim", gain, limit="10ms")
     assert (claim.status, claim.runs, claim.followed_s) == ("fails", claim.runs_to_confirm, 160)
     assert "10 ms delay on ankle-knee" in claim.finding.faults[0]
+    fewer = delay_claim(marginal, tmp_path / "claim", gain, limit="10ms", runs=3)
+    assert (fewer.status, fewer.finding, fewer.followed_s) == ("fails", claim.finding, 160)
 
 
 @pytest.mark.parametrize("has_trace", [False, True])
