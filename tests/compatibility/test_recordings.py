@@ -69,6 +69,28 @@ def test_a_stored_run_on_two_legs_replays_and_is_saved_with_its_own_rules(tmp_pa
     assert not load_scenario(str(saved)).measures_roll
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["elections", "no-leader"])
+def test_stored_runs_replay_although_their_elections_are_now_judged_differently(name):
+    folder = STORED / "40ebc62" / name
+    assert_replays(folder)
+    stored = json.loads((folder / "summary.json").read_bytes())["consensus"]
+    loaded = load(folder).summary["consensus"]
+    for key in ("epochs", "rounds_to_agreement", "enabled_0", "enabled_1", "latency_ms"):
+        assert loaded[key] == stored[key]
+
+
+@pytest.mark.slow
+def test_report_and_live_page_show_the_stale_leaders_and_the_brown_out_of_a_stored_run(tmp_path):
+    folder = STORED / "40ebc62" / "elections"
+    assert decmesh("report", folder, "--out", tmp_path).returncode == 0
+    report = (tmp_path / "report.html").read_text()
+    assert "3 with a stale leader" in report
+    assert "agreed == 1 is violated" in report
+    events = RecordedRun("elections", read_recording(folder)).events()
+    assert sum("stayed enabled" in event.words for event in events) == 3
+
+
 def test_only_the_first_rules_repeat_a_stored_fail_operational_run():
     stored = load(STORED / "b96ceff" / "lockstep").summary["state_sha256"]
     source = STORED / "failsafe.toml"
