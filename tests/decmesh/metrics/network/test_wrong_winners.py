@@ -6,6 +6,7 @@ import pytest
 
 import decmesh
 from decmesh.controller import Candidate, Vote
+from tests.decmesh.metrics.network.test_lost_votes import Correct
 from tests.module_agent.step.projects import _cache, needs_compiler, project  # noqa: F401
 
 pytestmark = pytest.mark.slow
@@ -39,6 +40,18 @@ def test_a_rule_must_enable_the_leader_that_it_agrees_on():
             " ankle instead of hip"
         )
     ]
+
+
+class NeverYields(Correct):
+    def vote(self, now):
+        return Vote(super().vote(now).best, enabled=self.own.board == 2)
+
+
+@pytest.mark.parametrize(("rule", "count"), [(Correct, 0), (NeverYields, 1), (FixedWinner, 1)])
+def test_a_leader_that_keep_last_retains_under_a_fault_is_not_the_error_of_the_rule(rule, count):
+    delay = {"at_s": 0.15, "do": "delay", "link": "all", "delay_ms": 1, "duration_s": 0.5}
+    election = {"election": rule, "election.incomplete": "keep-last", "election.rounds": 6}
+    assert len(warnings("paper", election | {"event": [delay], "run.duration_s": 1})) == count
 
 
 @needs_compiler
