@@ -21,7 +21,10 @@ class Reach(NamedTuple):
     board_faults: Flags | None = None
     overloads: Flags | None = None
     after_ticks: int = 0
-    """The time by which the effect outlasts a cut, an outage or the change of a module."""
+    """The time by which the effect outlasts a cut, an outage or the change of a module.
+
+    If it is positive, it counts from the end of the board's start-up.
+    """
 
 
 def attribute_touched(
@@ -41,6 +44,8 @@ def attribute_touched(
     changes = prolonged(suspects.module_changes, reach.after_ticks)
     failed.attribute([*changes, *suspects.overruns], among=before)
     failed.attribute(suspects.breakdowns)
+    if reach.after_ticks:
+        failed.attribute(prolonged(suspects.start_ups, reach.after_ticks))
     failed.attribute(suspects.overloads, only=reach.overloads)
     # A light loss explains only a few elections, so it is tried again once others have a cause.
     while count := failed.unexplained.sum():

@@ -86,6 +86,13 @@ def test_a_delay_elsewhere_does_not_take_the_excuse_from_a_light_loss():
     assert not found.is_unprovoked
 
 
+def test_a_replugged_board_may_fill_its_delay_line_for_several_epochs():
+    keys = {"election.period_s": 0.01, "board.*.lumped_delay_ms": 40}
+    found = failures("paper", keys | {"event": [event(0.2, "unplug", 0.05, joint="knee")]})
+    assert "start-up of knee" in found.text
+    assert not found.is_unprovoked
+
+
 def test_a_module_may_leave_during_the_rounds():
     events = [HEAD | {"at_s": 1.05}, {"at_s": 2.001, "do": "unplug", "joint": "neck"}]
     found = failures("add-module", {"event": events, "run.duration_s": 2.5})
