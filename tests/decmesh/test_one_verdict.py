@@ -187,3 +187,16 @@ def test_all_front_ends_agree(row, tmp_path, monkeypatch):
         found += from_sweeps()
     assert [(key, str(value)) for key, value in found] == [(key, expected[key]) for key, _ in found]
     assert {key for key, _ in found} == expected.keys()
+
+
+@pytest.mark.slow
+@pytest.mark.processes
+def test_two_leaders_in_the_follow_up_fail_a_run_and_a_resumed_study(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    cut = 'event = [{at_s = 0.95, do = "cut", link = "knee-hip"}]'
+    Path(FILE).write_text(f'extends = "paper"\nrun.duration_s = 1\n{cut}\n', encoding="utf-8")
+    study = "study", FILE, "--seeds=1", "--workers=1", "--out=study"
+    assert command(*study, "--require=fell == 0").returncode == 0
+    for arguments in (study, ("run", FILE, "--twin")):
+        assert command(*arguments, "--require=overlap_ms == 0").returncode == 24
+    assert len(Path("study/runs.jsonl").read_bytes().splitlines()) == 1

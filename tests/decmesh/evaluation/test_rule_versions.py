@@ -1,0 +1,74 @@
+"""Journals repeat the entries that a change of the rules can affect, and reuse the others."""
+
+import json
+
+import pytest
+
+from decmesh.evaluation.cases import EVALUATIONS
+from decmesh.evaluation.rule_versions import RULES, current_version
+from decmesh.metrics.judging import durations
+from decmesh.metrics.judging.kinds import Category
+from decmesh.scenario.load import load
+from decmesh.studies.run_status import COLLAPSE_CHECKED
+from decmesh.studies.study.run import SCENARIO_RUNS
+from decmesh.studies.study.task import StudyTask
+from decmesh.tolerance.plans.faults import Plan
+from decmesh.tolerance.trials.trial import Trial
+from tests.decmesh.metrics.network import stateful_rules
+
+pytestmark = pytest.mark.slow
+CUT = 'event=[{at_s=0.02, do="cut", link="knee-hip", duration_s=0.02}]'
+MOTOR_OFF = 'event=[{at_s=0.02, do="motor", joint="hip", fault="off", duration_s=0.002}]'
+OUTAGES = ", ".join(
+    f'{{at_s=0.02, do="unplug", joint="{joint}", duration_s=0.03}}'
+    for joint in ("ankle", "knee", "hip")
+)
+
+
+def is_reused(experiment, case, entry):
+    try:
+        experiment.decode(case, entry)
+    except ValueError:
+        return False
+    return True
+
+
+def test_an_earlier_row_is_repeated_if_its_failed_elections_had_no_excuse():
+    task = StudyTask(0, load("paper", ["run.duration_s=0.1", CUT]), further=False)
+    entry = SCENARIO_RUNS.task(task) | {COLLAPSE_CHECKED: True}
+    for category, expected in ((Category.CONSEQUENCE, True), (Category.FAULTY_ELECTIONS, False)):
+        entry["evidence"]["reasons"] = [[category.value, "failed-elections"]]
+        assert is_reused(SCENARIO_RUNS, task, entry) == expected
+
+
+@pytest.mark.parametrize(
+    ("settings", "reuses_row", "reuses_trial"),
+    [
+        ([], True, True),
+        ([CUT], True, True),
+        (['require=["overlap_ms == 0", "agreed == 1"]'], True, True),
+        ([MOTOR_OFF, 'require=["fell == 0"]'], True, True),
+        ([MOTOR_OFF, 'require=["overlap_ms == 0"]'], False, True),
+        ([MOTOR_OFF, 'require=["leader_max_ms <= 100"]'], False, True),
+        (["election.incomplete=keep-last"], False, False),
+        ([f"election.protocol={stateful_rules.__name__}:Majority"], False, False),
+        ([f"event=[{OUTAGES}]", 'require=["agreed == 1"]'], False, False),
+        (["link.loss=1", "run.duration_s=4.1"], False, False),
+    ],
+)
+def test_only_affected_entries_without_a_version_are_repeated(
+    settings, reuses_row, reuses_trial, monkeypatch
+):
+    monkeypatch.setattr(durations, "TAIL_S", 0.2)
+    scenario = load("paper", ["run.duration_s=0.1", "election.period_s=0.02", *settings])
+    for experiment, case, expected in (
+        (SCENARIO_RUNS, StudyTask(0, scenario, further=False), reuses_row),
+        (EVALUATIONS, Trial(scenario, Plan()), reuses_trial),
+    ):
+        entry = json.loads(json.dumps(experiment.encode(experiment.task(case))))
+        assert is_reused(experiment, case, entry)
+        for unknown in (current_version() + 1, "13", None):
+            assert not is_reused(experiment, case, entry | {RULES: unknown})
+        del entry[RULES]
+        entry[COLLAPSE_CHECKED] = True
+        assert is_reused(experiment, case, entry) == expected
