@@ -148,6 +148,7 @@ class Board(Firmware):
         votes: Sequence[ReceivedGossip],
         observation: Observation,
     ) -> None:
+        self.election.board_state = self.state
         try:
             self.voter.vote(round_, urgency, votes, observation)
         except FaultError as fault:

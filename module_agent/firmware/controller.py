@@ -107,12 +107,15 @@ class Round(NamedTuple):
     """Whether every present neighbour's frame was received in every round so far. The frame of a
     silent neighbour counts."""
     enabled: bool
-    """Current value of the enabling variable y."""
+    """Current value of the enabling variable y, before an isolation overrides it."""
     sums: Superposition | None = None
     """Wireless elections: the superposed signals, replacing `heard`. None if wired or round 0."""
     messages: Sequence[Message] = ()
     """The same input as `heard`, with sender and payload, and without duplicates. A silent
     neighbour contributes none; delayed frames can bring several from one sender, oldest first."""
+    state: State = State.RUNNING
+    """The board's state. An `ISOLATED` or `SAFE` board votes with an urgency of 0, and stays
+    disabled even if it wins."""
 
 
 class Vote(NamedTuple):

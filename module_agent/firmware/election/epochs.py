@@ -26,6 +26,7 @@ from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.controller import Candidate, ElectionRule, Message, Round, Vote
 from module_agent.firmware.election.max_consensus import HasIndex, MaxConsensus
 from module_agent.firmware.superposition import Antenna, decode_level
+from protocol.robot.states import State
 from protocol.wire.frames import NO_EPOCH
 from protocol.wire.trace import Mark
 
@@ -78,6 +79,8 @@ class Election:
         self.config = config
         self.rule = rule
         self.enabled = True
+        self.board_state = State.RUNNING
+        """The rule's `Round.state`, which a board with a body updates before each round."""
         self.incomplete_epochs = 0
         self.gossip = Gossip(epoch=NO_EPOCH, round=config.rounds, best=Candidate(0.0, board))
         """The latest vote, as reported to the plant."""
@@ -194,6 +197,7 @@ class Election:
             complete=self._complete,
             enabled=self.enabled,
             messages=self._messages(not_silent),
+            state=self.board_state,
         )
         if self.antenna is not None:
             rule_input = _superposed(self.antenna, rule_input, received)
@@ -242,6 +246,7 @@ class NoElection:
     """The original DEC in the place of an `Election`: no round is ever due, and y is always 1."""
 
     enabled = True
+    board_state = State.RUNNING
     incomplete_epochs = 0
     marks = NO_MARKS
 
