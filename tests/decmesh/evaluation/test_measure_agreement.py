@@ -176,6 +176,13 @@ def test_all_commands_count_a_violation_in_the_follow_up(protocol, text, value, 
     assert outcome.violated == ([] if result.met else [text]), (cut, outcome.problems)
 
 
+def test_a_long_wait_for_a_leader_counts_although_it_ends_in_the_follow_up():
+    cut = 'event=[{at_s=0.198, do="cut", link="knee-hip", duration_s=0.3}]'
+    settings = [*SHORT, *GENTLE, "election.rounds=4", cut]
+    (result,) = agreed_results("paper", settings, ["leader_max_ms <= 150"])
+    assert (result.met, result.value) == (False, 304)
+
+
 @needs_mujoco
 def test_the_follow_up_counts_only_against_the_leg_that_it_concerns():
     cut = 'event=[{at_s=0.198, do="cut", link="left_knee-left_hip"}]'
