@@ -8,14 +8,16 @@ body is built without one, and so records nothing.
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from typing import SupportsFloat
 
 from module_agent.firmware.config import BoardConfig
-from module_agent.firmware.signal_buffer import SignalBuffer, SignalError
+from module_agent.firmware.signal_buffer import CONVERSION_ERRORS, SignalBuffer, SignalError
 
 CURRENT_SIGNALS: ContextVar[SignalBuffer | None] = ContextVar("signals", default=None)
+_NEEDS_SET = (KeyError, *CONVERSION_ERRORS)
 
 
-def record(name: str, value: float) -> None:
+def record(name: str, value: SupportsFloat) -> None:
     """Record a number as a signal of the calling board, such as `hip.integral_nm`.
 
     Call it from a control law or an election rule. The signal holds its value until the next call.
@@ -24,7 +26,8 @@ def record(name: str, value: float) -> None:
     Args:
         name: Up to 32 ASCII letters, digits and underscores, without a leading digit. A board can
             have 32 names.
-        value: A real number, which may be non-finite. A bool becomes 0 or 1.
+        value: A real number, or an array with exactly one. It may be non-finite, and a bool
+            becomes 0 or 1.
 
     Raises:
         ValueError: The name or the value is invalid, or the board has too many names.
@@ -33,8 +36,8 @@ def record(name: str, value: float) -> None:
     if (buffer := CURRENT_SIGNALS.get()) is None:
         return
     try:  # This is `buffer.set` for a known name, inlined because it runs in each tick.
-        buffer.values[buffer.positions[name]] = value
-    except (KeyError, TypeError, ValueError, OverflowError):
+        buffer.values[buffer.positions[name]] = value  # type: ignore[call-overload]
+    except _NEEDS_SET:
         pass
     else:
         buffer.is_written = True

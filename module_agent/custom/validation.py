@@ -9,6 +9,7 @@ from math import isfinite
 from numbers import Integral, Real
 from typing import Any
 
+from module_agent.firmware.array_values import array_problem, unwrapped
 from module_agent.firmware.controller import Candidate, Vote
 from protocol.wire.frames import MAGNITUDE_MAX
 
@@ -19,11 +20,11 @@ _USE_SILENT_VOTE = "to stay silent, return Vote(best, enabled, speaks=False)"
 
 def valid_torque(result: Any) -> float:
     """Return a controller's result as a float. Raises ValueError."""
-    if not _is_finite(result):
-        raise ValueError(
-            f"invalid torque: torque_nm must return a finite number (got {_describe(result)})"
-        )
-    return float(result)
+    if _is_finite(result) or _is_finite(result := unwrapped(result)):
+        return float(result)
+    found, fix = array_problem(result) or (_describe(result), "")
+    problem = f"invalid torque: torque_nm must return a finite number (got {found})"
+    raise ValueError(f"{problem}; {fix}" if fix else problem)
 
 
 def valid_vote(result: Any, boards: int) -> Vote:
