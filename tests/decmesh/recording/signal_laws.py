@@ -1,5 +1,6 @@
 """Custom code whose signals follow from a script, so that a test can predict them."""
 
+from array import array
 from random import Random
 
 import decmesh
@@ -30,6 +31,12 @@ class Law:
                 decmesh.record(name, float(value))
         load = seen.body.supported
         return -(load.mass_kg * 9.81 * load.x_m + 60 * seen.error_rad + 20 * seen.rate_rad_s)
+
+
+class ArrayLaw(Law):
+    def torque_nm(self, seen):
+        decmesh.record("tick", array("i", [seen.tick]))
+        return array("d", [super().torque_nm(seen)])
 
 
 class Rule:
