@@ -26,6 +26,8 @@ from pathlib import Path
 from tempfile import mkdtemp
 from typing import Any
 
+from decmesh.launch.folder_mirror import own_reads
+
 DEVICE_FOLDERS = "/dev/", "/proc/", "/sys/"
 _Function = Callable[..., Any]
 
@@ -138,9 +140,8 @@ class _Copies:
         self.folder = self.folder or mkdtemp(prefix="decmesh-")
         copy = Path(self.folder, str(len(self._copies)))
         if copied:
-            # Opened for writing, so that the file does not count as an input of the run.
-            with Path(real).open("r+b") as original, copy.open("wb") as file:
-                shutil.copyfileobj(original, file)
+            with own_reads():
+                shutil.copy(real, copy)
         self._copies[real] = str(copy)
         return str(copy)
 
