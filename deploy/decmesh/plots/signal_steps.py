@@ -1,7 +1,8 @@
 """Named signals as step curves of bounded size, for the report and the live page.
 
 A bin keeps its first and last sample, its extremes, its first gap and its first value that is off
-the scale. Each of these therefore stays visible, even if it lasts one tick.
+the scale. Each of these therefore stays visible, even if it lasts one tick. An interruption right
+after a kept value is kept too, so that no line joins isolated values.
 """
 
 from collections.abc import Iterable
@@ -41,7 +42,7 @@ class Steps(NamedTuple):
         return Steps(self.ticks[rows], self.values[rows], self.is_set[rows])
 
     def decimated(self, bin_ticks: int) -> "Steps":
-        """Return at most six samples per bin. Bins start at multiples of `bin_ticks`."""
+        """Return at most nine samples per bin. Bins start at multiples of `bin_ticks`."""
         if not (count := len(self.ticks)):
             return self
         bins = self.ticks // bin_ticks
@@ -52,7 +53,19 @@ class Steps(NamedTuple):
             np.minimum.reduceat(np.where(flags, np.arange(count), count - 1), first)
             for flags in (*extremes, self.off_scale, ~self.is_set)
         ]
-        return self.at(np.unique([first, first + sizes - 1, *kept]))
+        rows = np.unique([first, first + sizes - 1, *kept])
+        interruptions = np.flatnonzero(self.on_scale[:-1] & ~self.on_scale[1:]) + 1
+        return self.at(np.union1d(rows, np.intersect1d(rows + 1, interruptions)))
+
+    def isolated(self, ticks_max: float) -> "Steps":
+        """Return the samples of the unbroken lines that last at most `ticks_max`.
+
+        The curve must end with a gap.
+        """
+        edges = np.flatnonzero(np.diff(self.on_scale, prepend=False))
+        starts, stops = edges[::2], edges[1::2]
+        is_short = self.ticks[stops] - self.ticks[starts] <= ticks_max
+        return self.at(np.flatnonzero(self.on_scale)[is_short.repeat(stops - starts)])
 
 
 def gap(tick: int) -> Steps:

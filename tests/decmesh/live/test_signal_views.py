@@ -12,6 +12,7 @@ from decmesh.live.spool_tail import SpoolPart
 from decmesh.plots.signal_steps import signal_steps
 from decmesh.recording.reading import read_recording
 from decmesh.recording.signal_columns import Signal
+from decmesh.report.charts.signals import signal_chart
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import analyse_recording
 from decmesh.report.sections.signals import signals
@@ -55,6 +56,27 @@ def test_one_tick_of_a_spike_a_gap_or_an_infinity_survives_decimation():
     assert steps.ticks[np.abs(steps.values) == 9.0].tolist() == [50_018, 50_021]
     assert steps.ticks[~steps.is_set].tolist() == [50_019, 100_007]
     assert steps.ticks[steps.off_scale].tolist() == [50_020]
+
+
+@pytest.mark.parametrize("count", [50, 5000, 100_000])
+def test_decimation_does_not_join_isolated_values(count):
+    values = np.full(count, np.nan)
+    values[::2] = np.random.default_rng(count).normal(size=count // 2)
+    steps = signal_steps(Signal(values, np.ones(count, bool)), 0)
+    points = steps.isolated(1)
+    assert points.ticks.tolist() == steps.ticks[steps.on_scale].tolist()
+    assert points.values.max() == np.nanmax(values)
+
+
+@pytest.mark.slow
+def test_the_report_draws_points_where_a_line_would_be_too_short(folder):
+    values = np.full(10_000, np.nan)
+    values[1000], values[2000:2003], values[3000:4000] = 1.0, 2.0, 3.0
+    panels = {"x": {2: signal_steps(Signal(values, np.ones(10_000, bool)), 0)}}
+    run = analyse_recording(read_recording(folder), "A")
+    axes = signal_chart(run, panels, {"x": (0.0, 4.0)}, (0.0, 10.0)).axes[1]
+    (points,) = (line for line in axes.lines if line.get_marker() == "o")
+    assert {*map(tuple, points.get_xydata().round(1))} == {(1.0, 1.0), (2.0, 2.0)}
 
 
 def test_a_running_robot_holds_values_and_reports_discarded_ones(monkeypatch):

@@ -7,6 +7,7 @@ import { ask } from "./timeline_data.js";
 const PLOTS_AT_FIRST = 3;
 const LIVE_PAUSE_MS = 300;
 const MARK_PX = 3;
+const POINT_RADIUS_PX = 2;
 
 function label(value) {
   const size = Math.abs(value);
@@ -60,7 +61,11 @@ class SignalChart {
     const [area, tickS] = [surface(this.canvas), this.timeline.about.tick_s];
     const y = drawGrid(area, low, high, label);
     plotArea(area, scene, () => {
-      for (const line of this.lines) drawSteps(area.pen, line, (tick) => scene.axis.x(tick * tickS, area.width), y);
+      const x = (tick) => scene.axis.x(tick * tickS, area.width);
+      for (const line of this.lines) {
+        drawSteps(area.pen, line, x, y);
+        drawIsolated(area.pen, line, x, y);
+      }
     });
     for (const { board, points } of this.lines) {
       // The last point only ends the line, and the spool of a running robot lags behind its clock.
@@ -89,6 +94,24 @@ function drawSteps(pen, { board, points }, x, y) {
   }
   pen.setLineDash(dashes(board));
   pen.stroke(path);
+}
+
+// Single values, and lines too short to see, get dots.
+function drawIsolated(pen, { board, points }, x, y) {
+  pen.fillStyle = colour(board);
+  let first = 0;
+  for (const [i, [end, ending]] of points.entries()) {
+    if (typeof ending === "number") continue;
+    const [start] = points[first];
+    if (end - start === 1 || x(end) - x(start) <= 2 * POINT_RADIUS_PX) {
+      for (const [tick, value] of points.slice(first, i)) {
+        pen.beginPath();
+        pen.arc(x(tick), y(value), POINT_RADIUS_PX, 0, 2 * Math.PI);
+        pen.fill();
+      }
+    }
+    first = i + 1;
+  }
 }
 
 // The first names get a plot at once, and a menu offers the others.

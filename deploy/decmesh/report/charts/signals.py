@@ -20,6 +20,8 @@ from decmesh.report.runs import ReportedRun, by_leg
 
 PANEL_IN, LEGEND_ROW_IN = 0.7, 0.13
 MARKS_MAX = 150
+POINT_COLUMNS, POINT_ROWS = 300, 40
+"""A grid over a panel, whose cells are slightly smaller than a point."""
 Panel = Mapping[int, Steps]
 """The curves of one name, by board."""
 Style = dict[str, Any]
@@ -89,7 +91,18 @@ def _draw_panel(
         times_s, style = curve.ticks * run.recording.trajectory.tick_s, styles[board]
         values = np.where(curve.on_scale, curve.values, np.nan)
         axes.plot(times_s, values, drawstyle="steps-post", **style)
+        _draw_points(axes, curve, run.recording.trajectory.tick_s, style["color"])
         if len(marks_s := times_s[curve.off_scale]):
             marks_s = marks_s[np.unique(marks_s // mark_s, return_index=True)[1]]
             top, place = np.full(len(marks_s), 0.96), axes.get_xaxis_transform()
             axes.plot(marks_s, top, "x", color=style["color"], ms=3, transform=place, clip_on=False)
+
+
+def _draw_points(axes: Axes, curve: Steps, tick_s: float, colour: str) -> None:
+    """Mark single values, and lines too short to see. One point per cell bounds the file's size."""
+    cell_ticks = max(float(np.ptp(axes.get_xlim())) / tick_s / POINT_COLUMNS, 1.0)
+    ticks, values, _ = curve.isolated(cell_ticks)
+    if len(ticks):
+        cells = ticks // cell_ticks, values // (np.ptp(axes.get_ylim()) / POINT_ROWS)
+        rows = np.unique(cells, axis=1, return_index=True)[1]
+        axes.plot(ticks[rows] * tick_s, values[rows], "o", color=colour, ms=2.2, mew=0)

@@ -20,7 +20,7 @@ FOLDED_FROM = 16
 CAPTION = (
     "Values that custom code recorded, with one panel per name and one line per board. A line has "
     "a gap before the first value and while its board is absent. A cross at the top marks NaN, "
-    f"an infinity or a magnitude above {SCALE_MAX:g}."
+    f"an infinity or a magnitude above {SCALE_MAX:g}. A point marks an isolated value."
 )
 
 
