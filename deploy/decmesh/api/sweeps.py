@@ -13,6 +13,7 @@ from typing import Any, NoReturn
 
 from decmesh.api.argument_errors import with_arguments
 from decmesh.api.assigned import AssigningPool, CaseAssignments, run_assigned
+from decmesh.api.notes import log_note
 from decmesh.failure import FailedError
 from decmesh.sweep.journal import Journal, locked_folder
 from decmesh.sweep.pool import worker_pool
@@ -47,7 +48,7 @@ def open_sweep(
         path = None if target is None else Path(target)
         folder = stack.enter_context(locked_folder(path, name or ""))
         try:
-            yield Sweep(experiment, stack.enter_context(Journal(folder)), pool)
+            yield Sweep(experiment, stack.enter_context(Journal(folder)), pool, on_note=log_note)
         except KeyboardInterrupt as interrupt:
             if is_kept:
                 interrupt.add_note(f"To resume, repeat the call with out={str(folder)!r}.")

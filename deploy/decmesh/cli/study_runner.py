@@ -14,7 +14,6 @@ from decmesh.progress import progress
 from decmesh.scenario.uses import IN_PROCESS_RUN, POSTURE_STUDY
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.pool import worker_pool
-from decmesh.sweep.program_files import REUSE_NOTE
 from decmesh.sweep.runner import Experiment, Sweep
 from protocol.process.exit_codes import ExitCode
 from protocol.process.shell import quote_path
@@ -222,7 +221,7 @@ def open_sweep(
         if len(journal):
             stored = f"{len(journal)} runs" if counts_runs else "results"
             log(f"{journal.folder} has {stored} already; matching runs are reused")
-        yield Sweep(experiment, journal, pool, _report_change, lambda: log(REUSE_NOTE))
+        yield Sweep(experiment, journal, pool, _report_change, log)
 
 
 def _report_change(name: str) -> None:

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Literal, NamedTuple
 from xml.etree import ElementTree as ET
@@ -10,6 +11,7 @@ from decmesh.atomic_file import atomic_file
 
 _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 """Characters that XML 1.0 forbids even as references. ElementTree writes them unchecked."""
+_OWN_START = b"<?xml version='1.0' encoding='utf-8'?>\n<testsuite name=\"decmesh "
 
 CaseStatus = Literal["passed", "failure", "skipped"]
 
@@ -67,6 +69,15 @@ def write_cases(cases: Sequence[JunitCase], path: Path, *, name: str) -> None:
     is_device = path.exists() and not path.is_file()
     with path.open("wb") if is_device else atomic_file(path.resolve()) as file:
         ET.ElementTree(suite).write(file, encoding="utf-8", xml_declaration=True)
+
+
+def is_own_report(path: Path) -> bool:
+    """Return whether a command of decmesh has written this file with `write_cases`."""
+    with suppress(OSError):
+        if path.is_file():
+            with path.open("rb") as file:
+                return file.read(len(_OWN_START)) == _OWN_START
+    return False
 
 
 def _xml_text(text: str) -> str:

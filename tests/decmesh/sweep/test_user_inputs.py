@@ -2,13 +2,17 @@
 
 import csv
 import json
+import os
 import shutil
 
 import pytest
 
 from decmesh.sweep import user_inputs
 from decmesh.sweep.journal import JOURNAL
+from decmesh.sweep.program_files import DATA_BYTES_MAX
 from decmesh.sweep.runner import INPUTS
+from decmesh.tabular.junit import write_cases
+from protocol.process.cache_folder import CACHE
 from tests.commands import decmesh
 from tests.decmesh.studies.study.pole import POLE
 
@@ -69,3 +73,46 @@ def test_a_new_optional_file_and_another_library_version_are_changes(tmp_path):
     assert user_inputs.changed(inputs, tmp_path) == ["library:numpy"]
     (tmp_path / "optional.csv").touch()
     assert user_inputs.changed(inputs, tmp_path) == list(inputs)
+
+
+def test_data_near_the_code_is_an_input_but_documents_and_outputs_are_not(tmp_path, monkeypatch):
+    project = tmp_path / "project"
+    monkeypatch.setenv(CACHE, str(project / "cache"))
+    others = "notes.md", "plot.py", "trace.csv", f"out/{JOURNAL}", "out/runs.csv", "cache/latest"
+    models = ["model.xml", "models/policy.onnx"]
+    for name in (*others, *models):
+        (project / name).parent.mkdir(exist_ok=True)
+        (project / name).write_text("first")
+        os.utime(project / name, (0, 0))
+    write_cases([], project / "junit.xml", name="decmesh test")
+    with user_inputs.observed(project) as inputs:
+        os.utime(project / "trace.csv")  # As if native code had written the same log again.
+    near = {name: each for name, each in inputs.items() if name.startswith(user_inputs.NEAR)}
+    copy = shutil.copytree(project, tmp_path / "copy", copy_function=shutil.copy)
+    assert user_inputs.changed(near, copy) == []
+    for name in (*others, *models, "junit.xml"):
+        (copy / name).write_text("second")
+    assert user_inputs.changed(near, copy) == models
+
+
+def test_a_large_model_is_compared_by_its_time(tmp_path):
+    with (tmp_path / "policy.onnx").open("wb") as file:
+        file.truncate(DATA_BYTES_MAX + 1)
+    with user_inputs.observed(tmp_path) as inputs:
+        pass
+    assert "policy.onnx" not in user_inputs.changed(inputs, tmp_path)
+    os.utime(tmp_path / "policy.onnx", (0, 0))
+    assert "policy.onnx" in user_inputs.changed(inputs, tmp_path)
+
+
+def test_redirected_output_and_the_mark_of_earlier_releases_are_no_changes(tmp_path):
+    inputs = {"near:result.json": "0", "program:": "program:"}
+    stdout = os.dup(1)
+    with (tmp_path / "result.json").open("w") as file:
+        os.dup2(file.fileno(), 1)
+    try:
+        assert user_inputs.changed(inputs, tmp_path) == []
+    finally:
+        os.dup2(stdout, 1)
+        os.close(stdout)
+    assert user_inputs.changed(inputs, tmp_path) == ["result.json"]

@@ -88,13 +88,13 @@ def test_repeatable_code_gets_no_note_and_no_further_run(tmp_path):
     assert len([*tmp_path.glob("started-*")]) == 2  # The run and its follow-up.
 
 
-def test_the_note_keeps_the_verdict_and_survives_the_journal(tmp_path):
+def test_the_note_keeps_the_verdict_and_returns_when_a_test_resumes(tmp_path):
     robot(tmp_path, "random.random() if seen.tick >= 250 else 0")
     options = "test", "robot.toml", "--out", "out", "--json", "--junit", "junit.xml"
     first = command(*options, cwd=tmp_path)
     starts = {*tmp_path.glob("started-*")}
     second = command(*options, cwd=tmp_path)
-    assert {*tmp_path.glob("started-*")} == starts
+    assert {*tmp_path.glob("started-*")} > starts
     for done in (first, second):
         (note,) = (note for note in json.loads(done.stdout)["notes"] if NOT_REPEATABLE in note)
         assert (done.returncode, "hip first differs in tick 250" in note) == (0, True)

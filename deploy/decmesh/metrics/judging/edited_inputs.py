@@ -1,0 +1,27 @@
+"""A follow-up that differs from its run because another writer has changed an input.
+
+Healthy laws differ too: they have noise, or save what they have learnt. So only a file that Python
+code has read and not written counts, and only a command with a journal observes those.
+"""
+
+from collections.abc import Collection
+
+from decmesh.metrics.judging.follow_up import FollowUp
+from decmesh.sweep.user_inputs import edited_inputs
+
+
+def unless_edited(found: FollowUp, allowed: Collection[str]) -> FollowUp:
+    """Withdraw the pass of a differing follow-up that had other inputs. Failures still count.
+
+    Call it in the process of the follow-up, where a law may have saved a file when it was freed.
+    """
+    fails = found.is_fatal or any(problem.kind not in allowed for problem in found.problems)
+    if fails or not (edited := edited_inputs()):
+        return found
+    others = f" and {len(edited) - 1} more" if edited[1:] else ""
+    return FollowUp(
+        found.simulated_s,
+        obstacle=f"{edited[0].name}{others} changed during the run; repeat the command",
+        election_values=found.election_values,
+        limited_values=found.limited_values,
+    )
