@@ -36,6 +36,8 @@ class StoredRun(NamedTuple):
     """Whether elections of the run or its follow-up may have failed without an excuse."""
     leaderless_s_max: float = 0.0
     """An upper bound of the time for which its elections failed in a row."""
+    blames_code: bool = False
+    """Whether a board's code may have failed in the run or its follow-up."""
 
     @property
     def required(self) -> list[str]:
@@ -88,6 +90,7 @@ CHANGES = (
     Change(13, "limits in the follow-up", _limits_follow_up),
     Change(13, "epochs without a board", _counts_empty_epochs),
     Change(13, "an end without a leader", _may_end_leaderless),
+    Change(13, "arrays as torques and signals", lambda run: run.blames_code),
 )
 
 

@@ -49,6 +49,8 @@ def stored_row(task: StudyTask, entry: Entry) -> Row:
         is_followed="late_plugs" in evidence,
         blames_elections=Category.FAULTY_ELECTIONS in categories or fails_later,
         leaderless_s_max=(entry.get(LONGEST_WAIT) or 0.0) / 1e3,
+        blames_code=Category.LATER_FAILURE in categories
+        and any(board.controller for board in task.scenario.boards),
     )
     status = stored_status(run, entry)
     row = _columns(task, entry) | {"verdicts": status.verdicts, EVIDENCE: evidence}
