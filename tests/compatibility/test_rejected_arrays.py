@@ -4,8 +4,9 @@ import pytest
 
 import decmesh
 from decmesh.evaluation.cases import EVALUATIONS
-from decmesh.evaluation.rule_versions import RULES
+from decmesh.evaluation.rule_versions import RULES, StoredRun, with_version
 from decmesh.scenario.load import load
+from decmesh.studies.run_status import FAILED, stored_status
 from decmesh.tolerance.plans.faults import Plan
 from decmesh.tolerance.trials.trial import Trial
 from module_agent.custom import validation
@@ -58,3 +59,10 @@ def test_a_stored_fault_is_repeated(file, monkeypatch):
     del entry[RULES]
     with pytest.raises(ValueError, match="arrays"):
         EVALUATIONS.decode(trial, entry)
+
+
+def test_a_study_repeats_only_the_faults_of_earlier_releases():
+    run, entry = StoredRun(load("paper")), {"ending": FAILED, "verdicts": "controller-fault"}
+    assert stored_status(run, with_version(entry)).ending == FAILED
+    with pytest.raises(ValueError, match="arrays"):
+        stored_status(run, entry)

@@ -88,7 +88,7 @@ def stored_status(run: StoredRun, entry: dict[str, Any]) -> RunStatus:
         lost_posture = gates.COLLAPSE_SIGNS.intersection(status.kinds)
         if lost_posture or can_hit_stop or lean_deg2_s > LEAN_MAX_DEG2_S:
             raise KeyError(COLLAPSE_CHECKED)
-    check_version(entry, run)
+    check_version(entry, run._replace(blames_code=run.blames_code or status.ending == FAILED))
     return status
 
 
