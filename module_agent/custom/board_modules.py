@@ -23,6 +23,7 @@ from typing import Any, NamedTuple, TypeVar
 from module_agent.custom.assignments import Assigner
 from module_agent.custom.user_code import is_installed, is_user_code, locations_of
 from protocol.process.interpreter import IMPORT_STATE_LOCK
+from protocol.process.os_errors import IN_ENTRY_POINT
 
 T = TypeVar("T")
 
@@ -79,6 +80,20 @@ class BoardModules:
         self._names: set[str] = set()
         self._packages: frozenset[Path] = frozenset()
         self._path, self._fallback = _search_path()
+        if IN_ENTRY_POINT.is_set():
+            from protocol.process.custom_children import tie_children  # noqa: PLC0415 - other boards start faster without it
+
+            tie_children()
+
+    def source_paths(self) -> set[str]:
+        """Return the files of the imported modules, and the paths that could take their place."""
+        folders = [str(each) for each in self._path + self._fallback if not is_installed(str(each))]
+        return {file for module in self._modules.values() for file in locations_of(module)} | {
+            f"{Path(folder, *name.split('.'))}{ending}"
+            for folder in folders
+            for name in self._names
+            for ending in (".py", "/__init__.py")
+        }
 
     def add_root(self, root: Path, module_name: str) -> None:
         """Prepare for a module that a scenario names, which may import from the folder `root`."""

@@ -26,11 +26,14 @@ import sys
 import traceback
 from collections.abc import Callable
 from pathlib import Path
+from threading import Event
 from typing import Any, NoReturn
 
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import OutputError, guard_streams
 
+IN_ENTRY_POINT = Event()
+"""Set if this process is a program of decmesh, as opposed to a script that imports it."""
 DESCRIPTORS_MIN = 24
 """File descriptors that every process needs, for imports, a session and a recording."""
 _FILE_ERROR_CODES = {
@@ -100,6 +103,7 @@ def run_main_with_hard_exit(main: Callable[[], int]) -> NoReturn:
 
 
 def _run(main: Callable[[], int]) -> Any:
+    IN_ENTRY_POINT.set()
     try:
         allow_descriptors(DESCRIPTORS_MIN)
         _check_working_folder()

@@ -29,7 +29,7 @@ from contextlib import (
 from functools import partial
 from io import BytesIO
 from itertools import islice
-from multiprocessing import current_process, get_context
+from multiprocessing import get_context
 from multiprocessing.connection import Connection
 from pathlib import Path
 from tempfile import TemporaryFile
@@ -41,11 +41,14 @@ from decmesh.launch.exit_with_parent import request_kill
 from decmesh.launch.machine_errors import MachineError, kill_error, machine_checked
 from decmesh.launch.workers import (
     EXIT_TIMEOUT_S,
+    become_worker,
     can_fork,
     exit_with_parent,
     interrupts_blocked,
+    is_worker,
     kill_process,
     print_note,
+    reset_start_method,
     result_or_error,
     start_fork,
 )
@@ -94,7 +97,8 @@ def call_isolated(
     With `watch_calls`, a hung call of custom code times out too, and its line is printed.
     Raises `MachineError`.
     """
-    if current_process().daemon or not can_fork():
+    reset_start_method()
+    if is_worker() or not can_fork():
         with machine_checked():
             return _silently(work)
     watch = CallWatch(set()) if watch_calls else None
@@ -237,7 +241,7 @@ def _store_when_idle(
             os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
     first, *others = zip(prepare(), files, strict=True)
     for items, file in others:
-        if os.fork() == 0:  # `multiprocessing` allows a daemon no children.
+        if os.fork() == 0:
             try:
                 request_kill()
                 _store_items(items, file)
@@ -290,6 +294,7 @@ def _serve(send: Callable[[], None], parent_end: "Connection[Any, Any]") -> None
     """Run `send` in the fork. The parent handles interrupts."""
     parent_end.close()  # Otherwise a send would block forever after the parent has exited.
     request_kill()
+    become_worker()
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.SIG_DFL)
     with suppress(Exception):  # The parent repeats the work and gets the exception then.
