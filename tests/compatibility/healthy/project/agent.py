@@ -4,7 +4,9 @@ import json
 import sys
 from pathlib import Path
 
-with Path("agent.log").open("w", buffering=1) as log:
+LOG_MODE = "a" if "--append" in sys.argv else "w"
+
+with Path("agent.log").open(LOG_MODE, buffering=1) as log:
     for line in sys.stdin:
         message, reply = json.loads(line), {}
         if message["type"] == "tick":

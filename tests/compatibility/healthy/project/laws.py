@@ -145,6 +145,30 @@ class GainsFile(Upright):
         self.kp_nm_rad, self.kd_nm_s_rad = gains["kp_nm_rad"], gains["kd_nm_s_rad"]
 
 
+class SearchedGains(Log):
+    """Searches the whole workspace for the result of a tuning."""
+
+    def __init__(self, _config):
+        (path,) = Path("..").rglob("best.json")
+        gains = json.loads(path.read_text())
+        self.kp_nm_rad, self.kd_nm_s_rad = gains["kp_nm_rad"], gains["kd_nm_s_rad"]
+
+
+class SavedGains(Upright):
+    """Adapts its stiffness, and saves it twice a second. The next run starts from there."""
+
+    def __init__(self, _config):
+        self.gains = {"trained_ticks": 0} | json.loads(Path("gains.json").read_text())
+        self.kp_nm_rad = self.gains["kp_nm_rad"]
+
+    def torque_nm(self, seen):
+        self.kp_nm_rad = min(self.kp_nm_rad + 50 * abs(seen.controlled.rad) * TICK_S, 90)
+        self.gains["trained_ticks"] += 1
+        if self.gains["trained_ticks"] % 100 == 0:
+            Path("gains.json").write_text(json.dumps(self.gains | {"kp_nm_rad": self.kp_nm_rad}))
+        return super().torque_nm(seen)
+
+
 class ParentTable(Upright):
     """Interpolates a trajectory from a table outside the working folder."""
 
