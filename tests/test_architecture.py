@@ -64,8 +64,8 @@ LAYERS = (
 """The parts of `decmesh`, from the top. A part imports only from lower layers."""
 EMULATOR = {"unicorn", "elftools"}
 """The extra `mcu`, which only an emulated board loads."""
-FUNCTION_LINES_MAX = 60
-"""A limit that catches unnoticed growth, but is high enough to keep related code together."""
+FUNCTION_STATEMENTS_MAX = 50
+"""A limit that catches unnoticed growth. Counting lines would penalise keywords and docstrings."""
 
 
 def _files(*packages: str) -> list[Path]:
@@ -222,14 +222,14 @@ def _loaded_by(modules: str) -> set[str]:
     return set(child.stdout.split())
 
 
-def test_functions_stay_within_the_line_limit() -> None:
-    lines = {
-        f"{_name(path)}:{node.name}": (node.end_lineno or 0) - node.lineno + 1
+def test_functions_stay_within_the_statement_limit() -> None:
+    counts = {
+        f"{_name(path)}:{node.lineno}": sum(isinstance(x, ast.stmt) for x in ast.walk(node)) - 1
         for path in _files(*PRODUCT)
         for node in _nodes(path)
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
     }
-    assert {name: count for name, count in lines.items() if count > FUNCTION_LINES_MAX} == {}
+    assert {name: count for name, count in counts.items() if count > FUNCTION_STATEMENTS_MAX} == {}
 
 
 def _module(path: Path) -> str:
