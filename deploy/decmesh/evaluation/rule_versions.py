@@ -38,6 +38,8 @@ class StoredRun(NamedTuple):
     """An upper bound of the time for which its elections failed in a row."""
     blames_code: bool = False
     """Whether a board's code may have failed in the run or its follow-up."""
+    follow_up_differs: bool = False
+    """Whether custom code is known to have given other outputs in the follow-up."""
 
     @property
     def required(self) -> list[str]:
@@ -86,8 +88,10 @@ def _may_end_leaderless(run: StoredRun) -> bool:
 CHANGES = (
     Change(13, "the recovery of custom elections", lambda run: run.scenario.has_custom_election),
     Change(13, "the excuses of built-in elections", lambda run: run.blames_elections),
+    Change(13, "child processes of custom code", lambda run: run.blames_code),
     Change(13, "stale leaders", lambda run: run.scenario.election.incomplete == "keep-last"),
     Change(13, "limits in the follow-up", _limits_follow_up),
+    Change(13, "the folder of a repeat", lambda run: run.follow_up_differs),
     Change(13, "epochs without a board", _counts_empty_epochs),
     Change(13, "an end without a leader", _may_end_leaderless),
     Change(13, "arrays as torques and signals", lambda run: run.blames_code),
