@@ -6,6 +6,7 @@
 3. A folder that exists is not removed, and may be created again.
 4. `logging` writes to no file, because the handlers of the first run outlive it.
 5. A symbolic link holds no data, so it is removed and renamed as usual. Rule 1 covers its target.
+6. If another program rewrites a file whose copy was removed, its path leads to the original again.
 
 This replaces the functions of Python that take paths. It does not reach other programs or C code,
 and it leaves alone the threads that were running before.
@@ -38,6 +39,7 @@ class _Copies:
     def __init__(self) -> None:
         self.folder: str | None = None
         self._copies: dict[str, str] = {}
+        self._modified_ns: dict[str, int] = {}
         self._created: set[str] = set()
         self._other_threads = set(threading.enumerate()) - {threading.current_thread()}
         self._inside = threading.local()
@@ -88,7 +90,7 @@ class _Copies:
     def read(self, function: _Function, path: Any, *rest: Any, **options: Any) -> Any:
         """Redirect a function that only reads a path."""
         if self._copies and (options.get("follow_symlinks", True) or not _is_link(path)):
-            path = self._copies.get(_real(path), path)
+            path = self._copy_of(_real(path)) or path
         return function(path, *rest, **options)
 
     def change(self, function: _Function, path: Any, *rest: Any, **options: Any) -> Any:
@@ -129,21 +131,29 @@ class _Copies:
     def _is_new(self, real: str) -> bool:
         return not self._created.isdisjoint([real, *map(str, Path(real).parents)])
 
+    def _copy_of(self, real: str) -> str | None:
+        copy = self._copies.get(real)
+        with suppress(OSError):
+            is_removed = copy is not None and not Path(copy).exists()
+            if is_removed and Path(real).stat().st_mtime_ns != self._modified_ns[real]:
+                return None
+        return copy
+
     def _writable(self, path: Any, *, copied: bool = True) -> Any:
         """Return the path to change instead of `path`."""
-        if (real := _real(path)) in self._copies:
-            return self._copies[real]
+        if known := self._copy_of(real := _real(path)):
+            return known
         if not Path(real).exists():
             self._created.add(real)
         if self._is_new(real) or not Path(real).is_file() or real.startswith(DEVICE_FOLDERS):
             return path
         self.folder = self.folder or mkdtemp(prefix="decmesh-")
-        copy = Path(self.folder, str(len(self._copies)))
+        copy = self._copies.get(real) or str(Path(self.folder, str(len(self._copies))))
         if copied:
             with own_reads():
                 shutil.copy(real, copy)
-        self._copies[real] = str(copy)
-        return str(copy)
+        self._copies[real], self._modified_ns[real] = copy, Path(real).stat().st_mtime_ns
+        return copy
 
 
 @contextmanager

@@ -5,6 +5,7 @@ import logging
 import os
 import shutil
 import sqlite3
+import subprocess
 import tempfile
 from contextlib import closing
 from pathlib import Path
@@ -204,3 +205,17 @@ def test_new_files_and_folders_are_real(tmp_path):
             Path(folder, "file").touch()
     assert list(tmp_path.iterdir()) == [tmp_path / "new"]
     assert contents(tmp_path) == {tmp_path / "new": b"second"}
+
+
+def test_a_removed_file_is_found_after_a_program_has_built_it_again(tmp_path):
+    built = tmp_path / "gains"
+    built.write_bytes(b"old")
+    os.utime(built, (0, 0))
+    with protected_files():
+        built.unlink()
+        assert not built.exists()
+        subprocess.run(["/bin/sh", "-c", "printf new > gains"], cwd=tmp_path, check=True)
+        assert built.read_bytes() == b"new"
+        built.unlink()
+        assert not built.exists()
+    assert built.read_bytes() == b"new"
