@@ -16,6 +16,7 @@ from typing import IO, Any, TextIO, cast
 from rich.cells import cell_len
 from rich.console import Console, ConsoleOptions, RenderableType
 from rich.constrain import Constrain
+from rich.control import Control
 from rich.progress import (
     BarColumn,
     Progress,
@@ -25,7 +26,7 @@ from rich.progress import (
     TaskProgressColumn,
     TextColumn,
 )
-from rich.segment import Segment
+from rich.segment import ControlType, Segment
 from rich.text import Text
 
 from decmesh.work_count import TimeLeft, WorkCount
@@ -88,6 +89,10 @@ class PlainConsole(Console):
     def print_line(self, text: str, style: str | None = None) -> None:
         """Print plain text without adding line breaks."""
         self.print(text, style=style, highlight=False, soft_wrap=True)
+
+    def erase_line(self) -> None:
+        """Clear the cursor's line in a terminal."""
+        self.control(Control(ControlType.CARRIAGE_RETURN, (ControlType.ERASE_IN_LINE, 2)))
 
     def render_str(self, text: str, **options: Any) -> Text:
         """Convert a string, such as a table cell or title, without interpreting it."""
