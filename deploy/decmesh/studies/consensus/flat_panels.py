@@ -3,8 +3,10 @@
 from collections.abc import Callable, Sequence
 from math import isnan
 
-from decmesh.studies.consensus.quantity_figure import Quantity
+from decmesh.studies.consensus.quantity_figure import Quantity, point_of
+from decmesh.studies.consensus.rates import INTERVAL, Rate
 from decmesh.studies.consensus.run import ConsensusRow, Quantiles
+from decmesh.studies.consensus.table import percent
 
 
 def flat_caption(
@@ -24,11 +26,12 @@ def flat_caption(
         lines_by_value.setdefault(value, []).append(line)
     label = quantity.label.replace("\n", " ")
     if len(lines_by_value) == 1:
-        return f"{label}: {_text(quantity, *lines_by_value)} at every point."
+        return f"{label}: {_text(quantity, *lines_by_value)} at every point{_interval(quantity, rows)}."
     if len(by_line) == len(rows):
         return None
     parts = (
         f"{_text(quantity, value)} for {' and '.join(lines)}"
+        + _interval(quantity, [row for row in rows if line_of(row) in lines])
         for value, lines in lines_by_value.items()
     )
     return f"{label}: {'; '.join(parts)}."
@@ -36,8 +39,16 @@ def flat_caption(
 
 def _drawn(quantity: Quantity, row: ConsensusRow) -> list[float | None]:
     value = quantity.value(row)
-    ends = (value.p50, value.p99) if isinstance(value, Quantiles) else (value,)
+    ends = (value.p50, value.p99) if isinstance(value, Quantiles) else (point_of(value),)
     return [None if end is None or isnan(end) else end for end in ends]
+
+
+def _interval(quantity: Quantity, rows: Sequence[ConsensusRow]) -> str:
+    """Describe the widest interval of rows with the same rate; "" for another quantity."""
+    if not (rates := [rate for rate in map(quantity.value, rows) if isinstance(rate, Rate)]):
+        return ""
+    low, high = min(rate.low for rate in rates), max(rate.high for rate in rates)
+    return f" ({INTERVAL}: {percent(low)} to {percent(high)}%)"
 
 
 def _text(quantity: Quantity, value: float | None) -> str:

@@ -1,0 +1,74 @@
+"""The rate of an outcome in a sample of elections, with Wilson's confidence interval.
+
+The elections of a built-in protocol are independent trials. Custom code may keep state, so that its
+failures come in runs. Its interval therefore uses an effective sample size, from the variance of
+batch means. That variance alone would give a rare outcome an interval of almost no width.
+Memory that lasts for much of the sample is invisible in it, and needs several seeds.
+"""
+
+from collections.abc import Sequence
+from math import isqrt, sqrt
+from statistics import NormalDist
+from typing import NamedTuple
+
+import numpy as np
+
+from decmesh.tabular.confidence import CONFIDENCE
+
+INTERVAL = f"{CONFIDENCE:.0%} confidence interval"
+_QUANTILE = (1.0 + CONFIDENCE) / 2.0
+_Z = NormalDist().inv_cdf(_QUANTILE)
+_POISSON_LOW = {1: 0.0513, 2: 0.3554, 3: 0.8177}
+"""For a small count, the one-sided 95 % lower bound of a Poisson mean.
+
+Wilson's lower end is too high for these counts: it covers a rate of 0.17 / n in 84 % of samples.
+"""
+
+
+class Rate(NamedTuple):
+    """A fraction of the epochs, and the ends of its confidence interval."""
+
+    value: float
+    low: float
+    high: float
+    effective_epochs: float
+    """The number of independent epochs that would be as precise."""
+
+    @property
+    def complement(self) -> "Rate":
+        """The rate of the opposite outcome."""
+        return self._replace(value=1.0 - self.value, low=1.0 - self.high, high=1.0 - self.low)
+
+
+def rate_of(outcomes: Sequence[bool], *, independent: bool) -> Rate:
+    """Return the rate of an outcome, given whether each of the consecutive epochs had it."""
+    count, epochs = sum(outcomes), len(outcomes)
+    effective = float(epochs) if independent else _effective_epochs(outcomes)
+    low, high = wilson(count / epochs, effective)
+    if count in _POISSON_LOW:
+        low = min(low, _POISSON_LOW[count] / epochs)
+    if epochs - count in _POISSON_LOW:
+        high = max(high, 1.0 - _POISSON_LOW[epochs - count] / epochs)
+    return Rate(count / epochs, low, high, effective)
+
+
+def wilson(rate: float, trials: float) -> tuple[float, float]:
+    """Return Wilson's score interval. It ends at exactly 0 or 1 if the rate does."""
+    weight = _Z**2 / trials
+    centre = (rate + weight / 2.0) / (1.0 + weight)
+    half = sqrt(weight * rate * (1.0 - rate) + weight**2 / 4.0) / (1.0 + weight)
+    return centre - half if rate > 0.0 else 0.0, centre + half if rate < 1.0 else 1.0
+
+
+def _effective_epochs(outcomes: Sequence[bool]) -> float:
+    """Estimate the effective size of n epochs from about √n batches. It is 1 to n."""
+    series = np.array(outcomes, dtype=float)
+    means = [batch.mean() for batch in np.array_split(series, isqrt(len(series)))]
+    if min(means) == max(means):
+        return float(len(series))
+    from scipy.special import stdtrit  # noqa: PLC0415 - built-in protocols do not need scipy
+
+    # The variance is itself an estimate from few batches, for which Student's t allows.
+    allowance = (float(stdtrit(len(means) - 1, _QUANTILE)) / _Z) ** 2
+    variance_of_mean = allowance * float(np.var(means, ddof=1)) / len(means)
+    return min(max(float(series.var()) / variance_of_mean, 1.0), float(len(series)))
