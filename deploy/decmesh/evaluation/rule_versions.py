@@ -94,6 +94,7 @@ CHANGES = (
     Change(13, "the folder of a repeat", lambda run: run.follow_up_differs),
     Change(13, "epochs without a board", _counts_empty_epochs),
     Change(13, "an end without a leader", _may_end_leaderless),
+    Change(13, "estimates that change together", lambda run: run.scenario.has_custom_election),
     Change(13, "arrays as torques and signals", lambda run: run.blames_code),
 )
 

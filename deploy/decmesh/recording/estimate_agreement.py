@@ -1,7 +1,13 @@
 """Agreement as a protocol defines it, from the `estimate` and `tolerance` of its votes.
 
-The members of an epoch agree after a round if each has an estimate and the estimates differ by no
-more than the smallest tolerance. Agreement counts only if it lasts until the last round.
+The members of an epoch agree from the round after which both of these hold until the last round:
+
+1. Each has an estimate, and the estimates differ by no more than the smallest tolerance.
+2. Each estimate is *steady*: within that tolerance of its own final value. Otherwise boards that
+   switch to a new leader together would seem to have agreed from the start.
+
+Rule 2 always holds in the last round, so it decides when the boards agree, but never whether. The
+exact search relies on that.
 """
 
 import numpy as np
@@ -17,12 +23,13 @@ ESTIMATE_ADVICE = (
 
 
 def rounds_to_agree(
-    estimate: Floats, tolerance: Floats, members: Flags
+    estimate: Floats, tolerance: Floats, members: Flags, *, steady_estimates: bool = True
 ) -> tuple[Integers, Integers]:
     """Return the rounds until each member was settled, (E, N), and until all agreed, (E,).
 
     `estimate` (NaN: none) and `tolerance` have shape (E, R + 1, N), `members` (E, N). A member is
     settled once all agree, or once it stays within tolerance of every member's final estimate.
+    Without `steady_estimates`, rule 2 is omitted.
     """
     absent = ~members[:, None]
     # A missing estimate propagates as NaN, which fails every comparison.
@@ -31,6 +38,9 @@ def rounds_to_agree(
     allowed = np.where(absent, np.inf, tolerance).min(axis=2, keepdims=True)
     with np.errstate(over="ignore"):
         agreed = _lasting(high - low <= allowed)
+        if steady_estimates:
+            is_steady = np.abs(estimate - estimate[:, -1:]) <= allowed
+            agreed &= _lasting(np.asarray((is_steady | absent).all(axis=2, keepdims=True)))
         distance = np.maximum(high[:, -1:] - estimate, estimate - low[:, -1:])
     settled = (_lasting(distance <= tolerance) | agreed) & ~absent
     return _first(settled), _first(agreed)[:, 0]

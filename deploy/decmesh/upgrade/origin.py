@@ -5,7 +5,12 @@ from typing import Any, NamedTuple
 
 from decmesh.upgrade import wire1
 from module_agent.firmware.firmware import Actuation
-from plant_server.spool.facts import ACCEPTS_ARRAYS, EPOCHS_FOLLOW_LAG, FAILSAFE_RULES
+from plant_server.spool.facts import (
+    ACCEPTS_ARRAYS,
+    EPOCHS_FOLLOW_LAG,
+    FAILSAFE_RULES,
+    STEADY_ESTIMATES,
+)
 from protocol.robot.events import BasicBoard, EarlierRules, Event, SecondRules, SensorFault
 from protocol.robot.failsafe import BASIC, EARLIER, SECOND, FailsafeSettings
 from protocol.robot.scenario import Scenario
@@ -65,6 +70,7 @@ class Origin:
         self._first_rules = "versions" in facts and FAILSAFE_RULES not in facts
         """Whether the writer had only version 1 of the fail-operational rules."""
         self.epochs_follow_lag = "versions" not in facts or EPOCHS_FOLLOW_LAG in facts
+        self.steady_estimates = "versions" not in facts or STEADY_ESTIMATES in facts
         self.accepts_arrays = "versions" not in facts or ACCEPTS_ARRAYS in facts
         match facts:
             case {"versions": {"decmesh": "0.1.0" | None, "python": str(python)}}:

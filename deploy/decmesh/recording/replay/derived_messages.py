@@ -11,7 +11,7 @@ from decmesh.recording.replay.torque_comparison import NOTHING
 from decmesh.recording.source import RecordSource
 from decmesh.recording.support_motion import support_motion
 from decmesh.recording.trajectory import Trajectory
-from decmesh.recording.writing import description
+from decmesh.recording.writing import description, stored_epochs
 from decmesh.tabular.columns import blocks
 from plant_server.spool.spool import Spool
 
@@ -46,7 +46,7 @@ class DerivedComparison:
         if self._messages.first:
             return self._messages.first
         recording = self._columns.finish()
-        run, epochs = recording.trajectory, recording.epochs
+        run, epochs = recording.trajectory, stored_epochs(recording)
         for name, value in description(recording).items():
             if (stored := self._metadata.get(name, NOTHING)) != value:
                 return Difference(

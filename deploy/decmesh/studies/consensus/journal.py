@@ -5,6 +5,7 @@ from hashlib import sha256
 
 from msgspec import convert
 
+from decmesh.evaluation.rule_versions import RULES, with_version
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.network import BatchResult, EpochBatch, run_batch
 from decmesh.studies.consensus.variants import Variant
@@ -30,7 +31,17 @@ def _decode(batch: EpochBatch, entry: Entry) -> BatchResult:
     epochs = convert(entry["epochs"], list[Epoch])
     if batch.case.air is not None and any(epoch.messages is None for epoch in epochs):
         raise ValueError("an earlier release did not count the broadcasts")
+    if RULES not in entry and _may_have_estimates(batch.case, entry):
+        raise ValueError("an earlier release did not count the rounds until estimates were steady")
     return BatchResult(batch.case, epochs)
+
+
+def _may_have_estimates(case: ConsensusCase, entry: Entry) -> bool:
+    """Return whether a custom rule reported estimates, or the entry is too old to record that."""
+    index = Epoch._fields.index("has_estimates")
+    return case.variant.protocol.source is not None and any(
+        len(stored) <= index or stored[index] for stored in entry["epochs"]
+    )
 
 
 def _sources(batch: EpochBatch) -> dict[str, str]:
@@ -41,7 +52,7 @@ def _sources(batch: EpochBatch) -> dict[str, str]:
 EPOCH_BATCHES = Experiment[EpochBatch, BatchResult](
     task=run_batch,
     key=_digest,
-    encode=lambda result: None if result.failure else {"epochs": result.epochs},
+    encode=lambda result: None if result.failure else with_version({"epochs": result.epochs}),
     decode=_decode,
     sources=_sources,
 )

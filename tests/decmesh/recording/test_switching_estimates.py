@@ -1,0 +1,106 @@
+"""An election that replaces the leader takes rounds, even if all estimates switch together."""
+
+import json
+from itertools import pairwise
+
+import pytest
+
+import decmesh
+from decmesh.studies.consensus.journal import EPOCH_BATCHES
+from decmesh.studies.consensus.network import EpochBatch, run_batch
+from module_agent.firmware.election.elector import urgency
+from plant_server.spool import facts
+from tests import commands
+from tests.decmesh.live.test_timeline import follow_growing_spool
+from tests.decmesh.spools import native_spool
+from tests.decmesh.studies.consensus.test_comparison import case
+
+pytestmark = pytest.mark.slow
+
+RULE = """
+from decmesh import Candidate, Vote
+
+class Follow:
+    'Max-consensus whose estimate is the winner of the latest decision.'
+
+    def __init__(self, config):
+        self.board, self.leader = config.index, None
+
+    def vote(self, now):
+        if now.number == 0:
+            self.best = Candidate(now.urgency, self.board)
+        self.best = max([self.best, *now.heard])
+        if now.last:
+            self.leader = self.best.board
+        return Vote(self.best, self.leader == self.board, estimate=self.leader)
+
+class Plain(Follow):
+    def vote(self, now):
+        return super().vote(now)._replace(estimate=None)
+"""
+ROUNDS = 4
+SCENARIO = f"""
+extends = "paper"
+run.duration_s = 0.2
+election = {{ protocol = "follow:Follow", rounds = {ROUNDS}, period_s = 0.05 }}
+event = [{{ at_s = 0.07, do = "unplug", joint = "leader" }}]
+network.spare_links = ["ankle-hip"]
+"""
+FAILOVER_ROUNDS = [ROUNDS, 0, ROUNDS, 0]
+
+
+@pytest.fixture(scope="module")
+def file(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("rule")
+    (folder / "follow.py").write_text(RULE)
+    (folder / "robot.toml").write_text(SCENARIO)
+    return folder / "robot.toml"
+
+
+@pytest.mark.parametrize("is_earlier", [False, True])
+def test_a_recording_of_any_release_replays_and_has_the_rounds_of_a_failover(
+    file, is_earlier, tmp_path, monkeypatch
+):
+    if is_earlier:
+        monkeypatch.setattr(facts, "STEADY_ESTIMATES", "unrelated")
+    result = decmesh.run(file)
+    result.save(folder := tmp_path / "run")
+    for run in (result, decmesh.load(folder)):
+        assert run.epochs.rounds_to_agreement.tolist() == FAILOVER_ROUNDS
+    replay = commands.decmesh("replay", str(folder), "--controllers", str(file.parent))
+    assert "identical" in replay.stdout
+    with (folder / "run.mcap").open("rb") as stream:
+        stored = pytest.importorskip("mcap.reader").make_reader(stream).iter_messages(["/epoch"])
+        rounds = [json.loads(message.data)["rounds_to_agreement"] for *_, message in stored]
+    assert rounds == ([ROUNDS, 0, 0, 0] if is_earlier else FAILOVER_ROUNDS)
+
+
+def test_the_live_page_shows_the_rounds_of_a_failover(file, tmp_path, monkeypatch):
+    spool = native_spool(str(file), "run.duration_s=0.2")
+    _, cells = follow_growing_spool(spool, tmp_path, monkeypatch)
+    assert [cell["rounds"] for cell in cells] == FAILOVER_ROUNDS
+
+
+def batch_of(file, name):
+    return EpochBatch(case(rounds=ROUNDS, protocol=f"{file.parent}/follow:{name}"), 0, 20)
+
+
+def test_a_measured_election_is_unopposed_exactly_if_the_leader_stays(file):
+    batch = batch_of(file, "Follow")
+    leaders = [max((urgency(batch.case.seed, b, n), b) for b in range(3))[1] for n in range(20)]
+    expected = [0 if old == new else ROUNDS for old, new in pairwise([None, *leaders])]
+    assert [epoch.agreed_round for epoch in run_batch(batch).epochs] == expected
+
+
+def test_a_journal_repeats_only_earlier_batches_that_may_have_estimates(file):
+    def stored(batch, fields=None):
+        return {"epochs": [list(epoch[:fields]) for epoch in run_batch(batch).epochs]}
+
+    follow, plain = batch_of(file, "Follow"), batch_of(file, "Plain")
+    result = run_batch(follow)
+    assert EPOCH_BATCHES.decode(follow, EPOCH_BATCHES.encode(result)) == result
+    for batch, fields in [(plain, None), (EpochBatch(case(), 0, 20), 4)]:
+        assert EPOCH_BATCHES.decode(batch, stored(batch, fields)) == run_batch(batch)
+    for fields in (None, 8):
+        with pytest.raises(ValueError, match="estimates"):
+            EPOCH_BATCHES.decode(follow, stored(follow, fields))
