@@ -38,7 +38,8 @@ def signal_measure(name: str) -> Measure:
     """Return the definition of a measure for which `is_signal_measure` holds."""
     kind = Kind.FINAL if name.endswith(".last") else Kind.PLAIN
     formula = partial(_value, name)
-    return Measure("A statistic of a signal.", formula, "", kind, Needs.NOTHING, Legs.WHOLE, None)
+    label, meaning = ", ".join(name.rsplit(".", 1)), "A statistic of a signal."
+    return Measure(label, meaning, formula, "", kind, Needs.NOTHING, Legs.WHOLE, None)
 
 
 def recorded_measures(run: Trajectory) -> Iterator[str]:

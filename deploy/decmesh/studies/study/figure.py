@@ -1,7 +1,8 @@
 """The figure of a study, with a panel for each measure.
 
-With one or two keys, it shows lines through the means, with bars from minimum to maximum. With more
-keys, or with sampled values, it shows a dot for each run against each key in turn.
+Each seed is a faint dot, and the mean of a point has its confidence interval (`intervals`). With
+one or two keys, lines join the means, unless the values are categories. With more keys, or with
+sampled values, the points are plotted against each key in turn.
 
 If a run fell, a further panel shows the fall rate and its confidence interval. Values that omit
 runs, include a fall, lack an outage or are lower bounds have the same marks as in the table. As in
@@ -9,36 +10,61 @@ runs, include a fall, lack an outage or are lower bounds have the same marks as 
 """
 
 from collections.abc import Sequence
-from math import ceil
+from math import ceil, isnan, nan
 from pathlib import Path
-from statistics import median
-from typing import Any, NamedTuple
+from statistics import fmean, median
+from typing import Any
 
 from matplotlib import style
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
-from matplotlib.ticker import FuncFormatter, MaxNLocator, NullFormatter
 
+from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.measures.names import measure_of
 from decmesh.metrics.measures.record import Kind
-from decmesh.plots.drawing import INK, board_colour, labelled_rows, nested_marker_size, series_style
+from decmesh.plots.axis_labels import PERCENT, key_label, measure_label
+from decmesh.plots.drawing import (
+    INK,
+    board_colour,
+    draw_range,
+    labelled_rows,
+    nested_marker_size,
+    series_style,
+)
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
-from decmesh.plots.legends import add_legend
-from decmesh.plots.text_size import drawable
-from decmesh.studies.fall_rate import FALLEN, LEFT_OUT
+from decmesh.plots.legends import add_legend, legend_entries
+from decmesh.plots.limit_lines import LIMIT_COLOUR, draw_limits, range_with_limits
+from decmesh.plots.text_size import legend_columns, legend_rows, wrapped
+from decmesh.scenario.requirements import Requirement
+from decmesh.studies.fall_rate import FALLEN, LEFT_OUT, FallRate
 from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
 from decmesh.studies.figure_files import save_figure
 from decmesh.studies.study.groups import StudyGroup, group_of, grouped, is_lower_bound, is_valid
+from decmesh.studies.study.intervals import mean_interval
+from decmesh.studies.study.key_scale import KeyScale
 from decmesh.studies.study.outages import misses_outage
+from decmesh.studies.study.requirements import results_in
 from decmesh.studies.study.run import SEED
 from decmesh.studies.study.table import LOWER_BOUND, MISSED_OUTAGE, marks
+from decmesh.studies.study.task import Row
 from plant_server.session.record import FELL
+from protocol.counts import counted
 
-PANEL_IN = 1.95
+PANEL_IN, Y_AXIS_IN, Y_LABEL_IN = 1.95, 0.5, 1.5
+ROW_PANELS_MAX = 3
+"""More measures than this are arranged in two columns."""
+CATEGORY_WIDTH = 0.6
+"""The series share this part of the distance between two categories."""
+FRACTION_MARGIN = 0.05
+SEED_DOTS: dict[str, Any] = {
+    "linestyle": "none",
+    "marker": "o",
+    "markersize": 2.8,
+    "markeredgewidth": 0.0,
+    "alpha": 0.3,
+}
 COLUMNS_MAX = 4
 """The largest number of keys that are plotted. Further keys appear only in the data files."""
-LOG_RATIO_MIN = 20.0
-"""Positive values that span at least this ratio get a logarithmic axis."""
 DISTINCT_STYLES_MAX = 6
 """More lines than this are coloured along a gradient."""
 LABELS_MAX = 8
@@ -46,7 +72,8 @@ FALLS = "fell"
 """The measure whose panel shows the fall rate."""
 BINS, BIN_RUNS_MIN = 6, 5
 """For the fall rate, sampled runs are pooled: the most bins, and the fewest runs per bin."""
-NOTE_IN = 0.2
+NOTE_IN, NOTE_SIZE = 0.14, 6.5
+HIDDEN_VIOLATION = "!"
 NO_VALUE = "_nolegend_"
 """Label of the crosses that stand for points without a value."""
 MARKS = {
@@ -54,113 +81,145 @@ MARKS = {
     FALLEN: "includes a fall",
     LOWER_BOUND: "lower bound",
     MISSED_OUTAGE: "outage missed",
+    HIDDEN_VIOLATION: "violates the requirement, which also counts failures and the follow-up",
 }
 
 
-class KeyScale(NamedTuple):
-    """The positions of a key's values along an axis."""
-
-    key: str
-    values: Sequence[Any]
-    """The distinct values, in the order of the study."""
-
-    @property
-    def numeric(self) -> bool:
-        """Whether all values are numbers."""
-        return all(isinstance(value, int | float) for value in self.values)
-
-    def at(self, value: Any) -> float:
-        """Return the position of a value: the number itself, or the index of a name."""
-        return float(value) if self.numeric else float(self.values.index(value))
-
-    def label(self, axes: Axes) -> None:
-        """Label the axis of a panel."""
-        axes.set_xlabel(self.key)
-        if not self.numeric:
-            axes.set_xticks(
-                range(len(self.values)), [drawable(str(value)) for value in self.values]
-            )
-        elif self.key == SEED:
-            axes.xaxis.set_major_locator(MaxNLocator("auto", integer=True, min_n_ticks=1))
-        elif min(self.values) > 0 and max(self.values) >= LOG_RATIO_MIN * min(self.values):
-            axes.set_xscale("log")
-            axes.xaxis.set_major_formatter(FuncFormatter(lambda value, _place: f"{value:g}"))
-            axes.xaxis.set_minor_formatter(NullFormatter())
-
-
 def study_figure(
-    rows: Sequence[dict[str, Any]],
+    rows: Sequence[Row],
     keys: Sequence[str],
     measured: Sequence[str],
     stem: Path,
     *,
     sampled: bool,
+    scenario: str = "",
 ) -> list[Path]:
     """Draw all panels and return the files written. Raises OSError.
 
-    `sampled` indicates that the values were sampled instead of forming a grid.
+    `keys` is empty if only the seed varies. `sampled` indicates that the values were sampled
+    instead of forming a grid. `scenario` is the name in the caption.
     """
     with style.context(["default", STYLE]):
-        return save_figure(study_drawing(rows, keys, measured, sampled=sampled), stem)
+        drawing = study_drawing(rows, keys, measured, sampled=sampled, scenario=scenario)
+        return save_figure(drawing, stem)
 
 
 def study_drawing(
-    rows: Sequence[dict[str, Any]], keys: Sequence[str], measured: Sequence[str], *, sampled: bool
+    rows: Sequence[Row],
+    keys: Sequence[str],
+    measured: Sequence[str],
+    *,
+    sampled: bool,
+    scenario: str = "",
 ) -> Figure:
     """Draw all panels. The caller must have activated the plot style."""
     if FALLS not in measured and any(row["ending"] == FELL for row in rows):
         measured = [*measured, FALLS]
-    scales = [KeyScale(key, list(dict.fromkeys(row[key] for row in rows))) for key in keys]
-    lines = not sampled and len(keys) <= 2  # noqa: PLR2004 - one key for the axis, one for the lines
-    return (
-        _line_figure(rows, scales, measured) if lines else _scatter_figure(rows, scales, measured)
-    )
+    scales = [KeyScale(key, [*dict.fromkeys(row[key] for row in rows)]) for key in keys or [SEED]]
+    points = _points(rows, keys)
+    seeds = max(map(len, points))
+    if sampled or len(keys) not in (1, 2):  # One key is the axis, and a second one gives the lines.
+        figure = _scatter_figure(rows, scales, measured, points if seeds > 1 else [])
+    else:
+        figure = _line_figure(rows, scales, measured)
+    _add_caption(figure, _caption(scenario, seeds, has_keys=bool(keys)))
+    return figure
+
+
+def _points(rows: Sequence[Row], keys: Sequence[str]) -> list[list[Row]]:
+    """Return the runs of each point. A run that was requested twice is still one sample."""
+    points: dict[tuple[Any, ...], dict[Any, Row]] = {}
+    for row in rows:
+        points.setdefault(tuple(row[key] for key in keys), {})[row.get(SEED)] = row
+    return [[*runs.values()] for runs in points.values()]
 
 
 def _line_figure(
-    rows: Sequence[dict[str, Any]], scales: Sequence[KeyScale], measured: Sequence[str]
+    rows: Sequence[Row], scales: Sequence[KeyScale], measured: Sequence[str]
 ) -> Figure:
-    """Plot against the key with the most values, with a line for each value of the other key."""
-    x, *others = sorted(scales, key=lambda scale: -len(scale.values))
+    """Plot against the key with the most values, with a series for each value of the other key."""
+    x, *others = sorted(scales, key=lambda scale: (-len(scale.values), not scale.is_ordered))
     series = others[0] if others else None
-    count, columns = len(series.values) if series else 1, min(2, len(measured))
+    count = len(series.values) if series else 1
+    columns = len(measured) if len(measured) <= ROW_PANELS_MAX else 2
     figure, panels = _panels(ceil(len(measured) / columns), columns)
     for axes, name in zip(panels, measured, strict=False):
         for order, value in enumerate(series.values if series else [None]):
             line_rows = [row for row in rows if series is None or row[series.key] == value]
-            line_style = _line_style(order, count)
-            label = f"{series.key} = {value}" if series and _has_label(order, series) else None
-            groups = grouped(line_rows, [x.key], [name])
+            line_rows.sort(key=lambda row: x.at(row[x.key]))
+            line_style = _line_style(order, count, joined=x.is_ordered)
+            label = series.text(value) if series and _has_label(order, series) else None
+            shifted = x._replace(shift=CATEGORY_WIDTH * ((order + 0.5) / count - 0.5))
             if measure_of(name).kind is Kind.FALL:
                 # Fall rates often coincide, at 0 or 100 %.
                 line_style["markersize"] = nested_marker_size(order, count)
-                _fall_line(axes, x, groups, label=label, **line_style)
+                _fall_line(axes, shifted, line_rows, label=label, **line_style)
             else:
-                _line(axes, x, groups, name, label=label, **line_style)
-        axes.set_title(_title(rows, name), loc="left")
-        x.label(axes)
-        if all(row.get(name) is None or not is_valid(row) for row in rows):
-            axes.set(xticks=[], yticks=[])
-            axes.text(0.5, 0.5, "undefined", ha="center", transform=axes.transAxes)
+                _line(axes, shifted, line_rows, name, label=label, **line_style)
+        x.label(axes, WIDTH_IN / columns - Y_AXIS_IN)
+        _scale_values(axes, rows, name)
+        _label_values(axes, rows, name)
     for axes in panels[len(measured) :]:
         axes.remove()
     if series:
-        add_legend(panels[0], loc="best")
-    _explain_marks(figure)
+        _add_series_legend(figure, series)
     return figure
 
 
-def _title(rows: Sequence[dict[str, Any]], name: str, separator: str = " ") -> str:
-    if measure_of(name).kind is Kind.FALL:
-        return TITLE
+def _add_series_legend(figure: Figure, series: KeyScale) -> None:
+    handles, labels = legend_entries(figure.axes[0])
+    columns = legend_columns(labels, NOTE_SIZE, WIDTH_IN - 2 * Y_AXIS_IN)
+    figure.set_figheight(figure.get_figheight() + NOTE_IN * (2 + legend_rows(labels, columns)))
+    title = str(key_label(series.key))
+    add_legend(figure, handles, labels, loc="outside upper center", ncols=columns, title=title)
+
+
+def _label_values(axes: Axes, rows: Sequence[Row], name: str) -> None:
+    label = TITLE if measure_of(name).kind is Kind.FALL else str(measure_label(name))
+    axes.set_ylabel(wrapped(label, STYLE["axes.labelsize"], Y_LABEL_IN))
     total = group_of(rows, [name])
-    if name not in total.elections_covered or not total.elections:
-        return name
-    return f"{name}{separator}({total.elections_covered[name]:,} of {total.elections:,} elections)"
+    if name in total.elections_covered and total.elections:
+        covered = f"{total.elections_covered[name]:,} of {total.elections:,} elections"
+        axes.set_title(covered, loc="left", size=NOTE_SIZE)
 
 
-def _fall_line(axes: Axes, x: KeyScale, groups: Sequence[StudyGroup], **line_style: Any) -> None:
-    rates = [(x.at(group.values[x.key]), group.fall_rate) for group in groups]
+def _scale_values(axes: Axes, rows: Sequence[Row], name: str) -> None:
+    """Format the vertical axis of a finished panel, and draw the limits on its measure."""
+    if not _with_value(rows, name):
+        axes.set_yticks([])
+        axes.text(0.5, 0.5, "undefined", ha="center", transform=axes.transAxes)
+        return
+    if (label := measure_label(name)).unit == PERCENT:
+        label.format_ticks(axes.yaxis)
+        low, high = axes.get_ylim()
+        margin = FRACTION_MARGIN * (high - low)
+        axes.set_ylim(max(low, -margin), min(high, 1.0 + margin))
+    limits = [Requirement(name, each.operator, each.limit) for each in _results(rows, name)]
+    axes.set_ylim(range_with_limits(axes.get_ylim(), limits))
+    draw_limits(axes, limits)
+
+
+def _results(rows: Sequence[Row], name: str) -> list[RequirementResult]:
+    return [result for row in rows for result in results_in(row) if result.measure == name]
+
+
+def _with_value(rows: Sequence[Row], name: str) -> list[Row]:
+    return [row for row in rows if is_valid(row) and row.get(name) is not None]
+
+
+def _violation_mark(rows: Sequence[Row], name: str) -> str:
+    """Mark a violation that the line does not show, such as one by failed elections."""
+    is_hidden = any(
+        not result.met and Requirement(name, result.operator, result.limit).is_met_by(row[name])
+        for row in _with_value(rows, name)
+        for result in _results([row], name)
+    )
+    return HIDDEN_VIOLATION * is_hidden
+
+
+def _fall_line(axes: Axes, x: KeyScale, rows: Sequence[Row], **line_style: Any) -> None:
+    groups = grouped(rows, [x.key], [FALLS])
+    rates = [(x.at(group.values[x.key]), _drawn_fall_rate(group)) for group in groups]
     draw_fall_rates(axes, rates, **line_style)
     for (place, rate), group in zip(rates, groups, strict=True):
         if rate is not None:
@@ -168,31 +227,39 @@ def _fall_line(axes: Axes, x: KeyScale, groups: Sequence[StudyGroup], **line_sty
     _crosses(axes, [place for place, rate in rates if rate is None])
 
 
-def _line(
-    axes: Axes, x: KeyScale, groups: Sequence[StudyGroup], name: str, **line_style: Any
-) -> None:
-    """Draw a line through the means, with a bar from each minimum to its maximum."""
-    places = [x.at(group.values[x.key]) for group in groups]
-    spreads = [group.spreads[name] for group in groups]
-    defined = [(place, spread) for place, spread in zip(places, spreads, strict=True) if spread]
-    for place, spread in defined:
-        axes.plot(
-            [place] * 2, [spread.least, spread.most], color=line_style["color"], linewidth=0.8
-        )
-    axes.plot([place for place, _ in defined], [spread.mean for _, spread in defined], **line_style)
-    for place, group in zip(places, groups, strict=True):
-        if (statistics := group.spreads[name]) is not None:
-            bound = LOWER_BOUND if statistics.lower_bound else ""
-            mark_point(
-                axes, place, statistics.mean, bound + marks(group, name), line_style["color"]
-            )
-    _crosses(axes, [place for place, spread in zip(places, spreads, strict=True) if not spread])
+def _drawn_fall_rate(group: StudyGroup) -> FallRate | None:
+    """Return the fall rate of a group. As for any measure, a single run gets no bar."""
+    rate = group.fall_rate
+    return rate._replace(low=rate.rate, high=rate.rate) if rate and group.runs == 1 else rate
+
+
+def _line(axes: Axes, x: KeyScale, rows: Sequence[Row], name: str, **line_style: Any) -> None:
+    """Draw the seeds, the mean and its interval at each value. A missing mean breaks the line."""
+    places, means = [], []
+    for runs, group in zip(_points(rows, [x.key]), grouped(rows, [x.key], [name]), strict=True):
+        place, spread = x.at(group.values[x.key]), group.spreads[name]
+        places.append(place)
+        means.append(spread.mean if spread else nan)
+        if spread is None:
+            continue
+        defined = _with_value(runs, name)
+        if ends := mean_interval(defined, name):
+            values = [row[name] for row in defined]
+            axes.plot([place] * len(values), values, color=line_style["color"], **SEED_DOTS)
+            draw_range(axes, place, ends, line_style)
+        text = LOWER_BOUND * spread.lower_bound + marks(group, name) + _violation_mark(runs, name)
+        mark_point(axes, place, spread.mean, text, line_style["color"])
+    axes.plot(places, means, **line_style)
+    _crosses(axes, [place for place, mean in zip(places, means, strict=True) if isnan(mean)])
 
 
 def _scatter_figure(
-    rows: Sequence[dict[str, Any]], scales: Sequence[KeyScale], measured: Sequence[str]
+    rows: Sequence[Row],
+    scales: Sequence[KeyScale],
+    measured: Sequence[str],
+    averaged: Sequence[Sequence[Row]],
 ) -> Figure:
-    """Draw a row of panels for each measure and a column for each key."""
+    """Draw a row of panels per measure and a column per key, with the means of `averaged`."""
     shown = scales[:COLUMNS_MAX]
     figure, panels = _panels(len(measured), len(shown))
     for i, axes in enumerate(panels):
@@ -200,35 +267,53 @@ def _scatter_figure(
         if measure_of(name).kind is Kind.FALL:
             _binned_fall_rates(axes, x, rows)
         else:
-            _dots(axes, x, rows, name)
+            _dots(axes, x, rows, name, faint=bool(averaged))
+            for runs in averaged:
+                _mean(axes, x, _with_value(runs, name), name)
+        x.label(axes, WIDTH_IN / len(shown) - Y_AXIS_IN)
+        _scale_values(axes, rows, name)
         if i % len(shown) == 0:
-            axes.set_ylabel(_title(rows, name, "\n"))
-        x.label(axes)
-    _explain_marks(figure)
+            _label_values(axes, rows, name)
     return figure
 
 
-def _dots(axes: Axes, x: KeyScale, rows: Sequence[dict[str, Any]], name: str) -> None:
-    defined = [row for row in rows if is_valid(row) and row.get(name) is not None]
-    dots: dict[str, Any] = {**_line_style(0, 1), "linestyle": "none", "markersize": 2.0}
+def _mean(axes: Axes, x: KeyScale, runs: Sequence[Row], name: str) -> None:
+    """Draw the mean of a point with its interval. On an axis of seeds, they span the panel."""
+    if (ends := mean_interval(runs, name)) is None:
+        return
+    mean, line_style = fmean(row[name] for row in runs), _line_style(0, 1, joined=False)
+    if x.key == SEED:
+        axes.axhspan(*ends, color=line_style["color"], alpha=0.12, linewidth=0.0)
+        axes.axhline(mean, color=line_style["color"])
+    else:
+        draw_range(axes, place := x.at(runs[0][x.key]), ends, line_style)
+        axes.plot(place, mean, **line_style)
+
+
+def _dots(axes: Axes, x: KeyScale, rows: Sequence[Row], name: str, *, faint: bool) -> None:
+    defined = _with_value(rows, name)
+    dots = _line_style(0, 1, joined=False) | (SEED_DOTS if faint else {"markersize": 2.0})
     axes.plot([x.at(row[x.key]) for row in defined], [row[name] for row in defined], **dots)
     for row in defined:
         bound = LOWER_BOUND if is_lower_bound(row, name) else ""
         is_marked = row["ending"] == FELL or misses_outage(row, name)
         text = bound + marks(group_of([row], [name]), name) if is_marked else bound
+        text += _violation_mark([row], name)
         mark_point(axes, x.at(row[x.key]), row[name], text, dots["color"])
     _crosses(axes, [x.at(row[x.key]) for row in rows if not is_valid(row) or row.get(name) is None])
 
 
-def _binned_fall_rates(axes: Axes, x: KeyScale, rows: Sequence[dict[str, Any]]) -> None:
+def _binned_fall_rates(axes: Axes, x: KeyScale, rows: Sequence[Row]) -> None:
     """Draw the fall rate at each value of a key, or in bins of neighbouring values."""
     # An optimisation may ask for a run several times, which is still only one trial.
     runs = {row.get("digest") or id(row): row for row in rows if is_valid(row)}.values()
-    by_place: dict[float, list[dict[str, Any]]] = {}
+    by_place: dict[float, list[Row]] = {}
     for row in sorted(runs, key=lambda row: x.at(row[x.key])):
         by_place.setdefault(x.at(row[x.key]), []).append(row)
     count = len(by_place)
-    if x.numeric and count > BINS:
+    if x.key == SEED:  # All seeds sample the same rate.
+        count = min(count, 1)
+    elif x.numeric and count > BINS:
         count = max(1, min(BINS, len(runs) // BIN_RUNS_MIN))
     places = list(by_place)
     bins = [
@@ -237,24 +322,37 @@ def _binned_fall_rates(axes: Axes, x: KeyScale, rows: Sequence[dict[str, Any]]) 
     rates = [
         (
             median(bin_places),
-            group_of([row for place in bin_places for row in by_place[place]], []).fall_rate,
+            _drawn_fall_rate(group_of([row for at in bin_places for row in by_place[at]], [])),
         )
         for bin_places in bins
     ]
-    draw_fall_rates(axes, rates, **_line_style(0, 1))
+    draw_fall_rates(axes, rates, **_line_style(0, 1, joined=x.is_ordered))
     axes.update_datalim([(place, 0.0) for place in places])
     _crosses(axes, [x.at(row[x.key]) for row in rows if not is_valid(row)])
 
 
-def _explain_marks(figure: Figure) -> None:
-    """Add a line below the panels that explains the marks in them."""
-    used = "".join(text.get_text() for axes in figure.axes for text in axes.texts)
+def _caption(scenario: str, seeds: int, *, has_keys: bool) -> str:
+    subject = f"Scenario {scenario}, " if scenario else ""
+    runs = f"{subject}{counted(seeds, 'seed')}{' per point' * has_keys}"
+    if seeds == 1:
+        return f"{runs}. A single run has no confidence interval."
+    shapes = "Markers and bars" if has_keys else "Line and band"
+    return f"{runs}. Faint dots: single seeds. {shapes}: mean with its 95 % confidence interval."
+
+
+def _add_caption(figure: Figure, caption: str) -> None:
+    """Explain the marks in the panels below them, and add the caption."""
+    texts = [text for axes in figure.axes for text in axes.texts]
+    used = "".join(text.get_text() for text in texts if text.get_color() != LIMIT_COLOUR)
     notes = [f"{mark} {meaning}" for mark, meaning in MARKS.items() if mark in used]
     if any(line.get_label() == NO_VALUE for axes in figure.axes for line in axes.lines):
         notes.append("\N{MULTIPLICATION SIGN} on the axis: no value")
-    if notes:
-        figure.set_figheight(figure.get_figheight() + NOTE_IN)
-        figure.supxlabel("      ".join(notes), size=6.5, color=INK)
+    if any(text.get_color() == LIMIT_COLOUR for text in texts):
+        caption += " Red dashes: a requirement's limit."
+    paragraphs = filter(None, ("; ".join(notes), caption))
+    lines = "\n".join(wrapped(each, NOTE_SIZE, WIDTH_IN - Y_AXIS_IN) for each in paragraphs)
+    figure.set_figheight(figure.get_figheight() + NOTE_IN * (1 + lines.count("\n")))
+    figure.supxlabel(lines, size=NOTE_SIZE, color=INK)
 
 
 def _panels(rows: int, columns: int) -> tuple[Figure, list[Axes]]:
@@ -270,10 +368,12 @@ def _crosses(axes: Axes, places: Sequence[float]) -> None:
         axes.plot(places, [0.0] * len(places), "x", transform=foot, label=NO_VALUE, **line_style)
 
 
-def _line_style(order: int, count: int) -> dict[str, Any]:
+def _line_style(order: int, count: int, *, joined: bool) -> dict[str, Any]:
     line_style = series_style(order)
     if count > DISTINCT_STYLES_MAX:
         line_style |= {"color": board_colour(order, count), "linestyle": "-", "marker": "."}
+    if not joined:
+        line_style["linestyle"] = "none"
     return {**line_style, "markersize": 3.4}
 
 
