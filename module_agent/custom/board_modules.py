@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import lru_cache
+from importlib import import_module
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from pathlib import Path
 from types import CodeType, ModuleType
@@ -110,6 +111,16 @@ class BoardModules:
         """Within `call`, make a module importable, unless its name is taken."""
         if sys.modules.setdefault(name, module) is module:
             self._names.add(name)
+
+    def import_after_package(self, name: str, code: CodeType) -> ModuleType:
+        """Discard an incomplete module, and import it with this code, its packages first."""
+        self._code = {**self._code, name: code}
+        self._modules.pop(name, None)
+        for other in sorted(self._modules):  # A package that failed has left its modules behind.
+            parent = other.rpartition(".")[0]
+            if parent in self._names and parent not in self._modules:
+                del self._modules[other]
+        return self.call(import_module, name)
 
     def call(self, function: Callable[..., T], *arguments: Any) -> T:
         """Call a function with this board's modules and search path in place."""

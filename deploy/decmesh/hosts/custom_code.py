@@ -38,7 +38,12 @@ _PRIVATE_SUFFIXES = (".pem", ".key", ".secret")
 
 def module_destination(source: Source) -> str:
     """Return the path of a custom class's module in a board's folder."""
-    return f"{FOLDER}/{source.reference.partition(':')[0].replace('.', '/')}.py"
+    ending = "/__init__.py" if _is_package(source) else ".py"
+    return f"{FOLDER}/{source.reference.partition(':')[0].replace('.', '/')}{ending}"
+
+
+def _is_package(source: Source) -> bool:
+    return Path(source.path).name == "__init__.py" and "__init__:" not in source.reference
 
 
 class CustomCode:
@@ -58,7 +63,7 @@ class CustomCode:
         self.warnings: list[str] = []
         for source in sources:
             module = source.reference.partition(":")[0]
-            self._root = Path(source.path).parents[module.count(".")]
+            self._root = Path(source.path).parents[module.count(".") + _is_package(source)]
             self._own_package = module.partition(".")[0]
             self._visited = {module}
             self._add_module(module, Path(source.path), module_destination(source))

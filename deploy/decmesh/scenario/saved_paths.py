@@ -130,7 +130,7 @@ def _target(value: str) -> str | None:
 def _finds(reference: ClassReference, file: Path, folders: Sequence[Path]) -> bool:
     """Return whether a scenario in `folders` finds a module's file from any working folder."""
     for folder in folders:
-        if found := reference.file_in(folder):  # A package is found only on the Python path.
+        if found := reference.file_in(folder):  # The Python path could hide a package.
             return found == file.resolve() and found.name != "__init__.py"
     python_path = filter(os.path.isabs, os.environ.get("PYTHONPATH", "").split(os.pathsep))
     installed = *site.getsitepackages(), site.getusersitepackages(), _DECMESH_ROOT

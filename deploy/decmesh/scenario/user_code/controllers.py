@@ -6,6 +6,7 @@
 
 `my_module:MyServo` is the class `MyServo` in `my_module.py`. The file is searched for beside the
 scenario, beside the scenarios that it extends, in the working directory and on the Python path.
+A package's `my_module/__init__.py` in those folders comes last, so that it hides no module.
 `servo.c:torque_nm` is a function in C or C++ if such a file is in one of these places, and if
 `servo.c` is not also the name of a Python module. `compiled` resolves it further.
 `program:Program` is the built-in adapter of a JSON program, unless there is a module `program`.
@@ -406,12 +407,19 @@ def find_module(module: str, folders: Sequence[Path]) -> Path | None:
         path = folder.joinpath(*module.split(".")).with_suffix(".py")
         if path.is_file():
             return path.resolve()
-    search_path: Sequence[str] | None = sys.path
-    parts, spec = module.split("."), None
-    for end in range(len(parts)):
-        spec = PathFinder.find_spec(".".join(parts[: end + 1]), search_path)
+    if (file := _find_on_python_path(module)) or module == REFERENCE.partition(":")[0]:
+        return file  # A folder `program` is likely to contain the program for the adapter.
+    packages = (folder.joinpath(*module.split("."), "__init__.py") for folder in folders)
+    return next((file.resolve() for file in packages if file.is_file()), None)
+
+
+def _find_on_python_path(module: str) -> Path | None:
+    search_path, spec = sys.path, None
+    for part in module.split("."):
+        # Under its full name, a namespace package would look for its parent in `sys.modules`.
+        spec = PathFinder.find_spec(part, search_path)
         if spec is None:
             return None
-        search_path = spec.submodule_search_locations
+        search_path = list(spec.submodule_search_locations or ())
     origin = "" if spec is None else spec.origin or ""
     return Path(origin) if origin.endswith(".py") else None
