@@ -6,6 +6,7 @@ of commands is generated from the same `synopsis` and `meaning`.
 
 import inspect
 import shutil
+import sys
 import textwrap
 from collections.abc import Iterable, Mapping
 from typing import Any
@@ -13,6 +14,8 @@ from typing import Any
 from typer.core import TyperCommand, TyperGroup
 
 from decmesh.cli.option_groups import OPTION_GROUPS
+from decmesh.cli.options.repeated_lists import repeated_list_notes
+from protocol.process.streams import one_line
 
 WIDTH_MIN, WIDTH_MAX = 50, 100
 TERM_WIDTH_MAX = 20
@@ -25,7 +28,15 @@ Sections = Mapping[str, Iterable[tuple[str, str]]]
 
 
 class Command(TyperCommand):
-    """A command that prints its help in this layout."""
+    """A command that prints its help in this layout, and a note on each repeated list option."""
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Parse the arguments. Shell completion does so too, and must print nothing."""
+        remaining = super().parse_args(ctx, args.copy())
+        if not ctx.resilient_parsing:
+            for note in repeated_list_notes(self, ctx, args):
+                print(one_line(note), file=sys.stderr)
+        return remaining
 
     def format_help(self, ctx: Any, formatter: Any) -> None:  # noqa: ARG002 - Typer's call
         """Print the usage, the description, the arguments and the groups of options."""

@@ -35,7 +35,8 @@ DelayOption = Annotated[
     str | None, typer.Option(help="Lumped delay, e.g. 5ms. Default: chosen to suit the body.")
 ]
 JointsOption = Annotated[
-    str | None, typer.Option(help="Comma-separated joints, from the ground up. Default: detected.")
+    str | None,
+    typer.Option(metavar="NAME,…", help="Joints, from the ground up. Default: detected."),
 ]
 ForwardOption = Annotated[
     Axis | None, typer.Option(help="Axis that the robot faces. Default: detected.")

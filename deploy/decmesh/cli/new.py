@@ -33,8 +33,9 @@ MASS_KG_MAX, STATURE_M_MAX = 1000.0, 10.0
 JointsOption = Annotated[
     str,
     typer.Option(
-        help="Comma-separated subset of ankle, knee, hip, neck. Omitted joints are rigid. A"
-        f" number from 1 to {MODULES_MAX} gives a chain of equal modules instead."
+        metavar="NAME,…",
+        help="Subset of ankle, knee, hip, neck. Omitted joints are rigid. A"
+        f" number from 1 to {MODULES_MAX} gives a chain of equal modules instead.",
     ),
 ]
 TableOption = Annotated[

@@ -27,7 +27,7 @@ ScenarioArgument = Annotated[
 def tune(
     scenario: ScenarioArgument,
     gains: Annotated[
-        str, typer.Option(help="Comma-separated gains to tune: damping, gain, gravity.")
+        str, typer.Option(metavar="NAME,…", help="Gains to tune: damping, gain, gravity.")
     ] = "damping,gain,gravity",
     modules: Annotated[
         list[str] | None,

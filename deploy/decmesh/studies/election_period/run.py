@@ -24,14 +24,18 @@ VALUES_MAX = 200
 
 
 def periods_s(text: str, *, tick_s: float) -> list[float]:
-    """Parse a list such as `0.05,0.1,0.2`, or a range such as `0.02:1`.
+    """Parse a list such as `0.05,0.1,0.2`, whose items can be ranges such as `0.02:1`.
 
     A range gives both ends and the `STEPS` between them that are whole numbers of ticks. Raises
     ValueError with a message for the user.
     """
+    return sorted({value for item in text.split(",") for value in _item_periods_s(item, tick_s)})
+
+
+def _item_periods_s(text: str, tick_s: float) -> list[float]:
     first, colon, last = text.partition(":")
     if not colon:
-        return sorted({_seconds(item) for item in text.split(",")})
+        return [_seconds(text)]
     low, high = _seconds(first), _seconds(last)
     if not low < high:
         raise ValueError(f"invalid range {text!r}; give the shorter time first, e.g. 0.02:1")
