@@ -19,7 +19,7 @@ from decmesh.scenario.traces.samples import SAMPLES_MAX, Sample, Trace
 from decmesh.scenario.traces.steps import trace_steps
 from decmesh.scenario.traces.unused_part import untested_part
 from decmesh.scenario.writing import scenario_text
-from decmesh.studies.consensus.variants import parse_delays
+from decmesh.studies.consensus.variants import delays_in_ticks, parse_duration
 from decmesh.tolerance.plans.claims import parse_claim
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.claim_spaces import claim_space
@@ -121,7 +121,8 @@ def test_delays_are_rounded_up_with_a_note() -> None:
     whole = load("paper", ["link.delay_ms=1", "link.jitter_ms=2"])
     assert rounded.link_faults == whole.link_faults
     assert [len(list(link_notes(each))) for each in (rounded, whole)] == [2, 0]
-    assert parse_delays("200us,1ms,1.1ms", 10**6) == [1, 2]
+    delays = [parse_duration(text, "--delay") for text in ("200us", "1ms", "1.1ms")]
+    assert delays_in_ticks(delays, 10**6) == [1, 2]
     subject = Subject(read_scenario("paper"), 1.0)
     assert claim_space(parse_claim("jitter=1.1ms"), subject).limit == 2
     with pytest.warns(UserWarning, match="0.2 ms is rounded up to 1 ms"):

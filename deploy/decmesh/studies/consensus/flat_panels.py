@@ -26,7 +26,8 @@ def flat_caption(
         lines_by_value.setdefault(value, []).append(line)
     label = quantity.label.replace("\n", " ")
     if len(lines_by_value) == 1:
-        return f"{label}: {_text(quantity, *lines_by_value)} at every point{_interval(quantity, rows)}."
+        text = _text(quantity, *lines_by_value)
+        return f"{label}: {text} at every point{_interval(quantity, rows)}."
     if len(by_line) == len(rows):
         return None
     parts = (

@@ -66,6 +66,18 @@ def test_each_row_is_a_point_at_its_value(draw, settings, x):
     assert points(figure, "latency") == latency
 
 
+@pytest.mark.parametrize("draw", [consensus_drawing, comparison_drawing])
+def test_each_rate_has_its_whole_interval_in_the_panel(draw):
+    found = measured([4], [0.0, 0.3], [None])
+    figure = draw(found)
+    (axes,) = panels(figure, "Several winners\n(% of elections)")
+    (bars,) = [line.get_ydata() for line in axes.lines if line.get_marker() == "_"]
+    rates = [row.rates.enabled_2_or_more for row in found]
+    assert list(zip(bars[::3], bars[1::3], strict=True)) == [(r.low, r.high) for r in rates]
+    assert axes.get_ylim()[1] > max(rate.high for rate in rates)
+    assert "95% confidence interval" in legend(figure)
+
+
 def test_rows_that_differ_only_in_r_have_lines_of_their_own():
     figure = consensus_drawing(measured([3, 4, 5], [0.0, 0.1, 0.3], [2, 4, 8]))
     expected = [f"{loss}% loss, R = {r}" for loss, r in product((0, 10, 30), (2, 4, 8))]

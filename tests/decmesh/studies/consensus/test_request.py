@@ -8,7 +8,7 @@ import pytest
 from decmesh.studies.consensus import request, theory
 from decmesh.studies.consensus.arc_file import INFERRED
 from decmesh.studies.consensus.network import run_batch, split_into_batches
-from decmesh.studies.consensus.variants import parse_protocols, protocol_name
+from decmesh.studies.consensus.variants import Duration, parse_protocols, protocol_name
 from tests.decmesh.studies.consensus.test_comparison import AVERAGE, case, row
 
 PROGRAM = """read -r _; echo '{}'
@@ -19,7 +19,9 @@ while read -r _; do echo '{"best":{"urgency":0.1,"board":0},"enabled":false}'; d
 def request_for(**options):
     plain = dict.fromkeys(request.ConsensusRequest._fields)
     return request.ConsensusRequest(
-        **plain | {"seed": 1, "delay": "0", "tick": "1ms", "files": INFERRED} | options
+        **plain
+        | {"seed": 1, "delays": [Duration(0, "0")], "tick": Duration(1e6, "1ms"), "files": INFERRED}
+        | options
     )
 
 

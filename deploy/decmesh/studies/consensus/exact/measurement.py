@@ -19,7 +19,7 @@ from decmesh.studies.consensus.request import (
     cases_of,
 )
 from decmesh.studies.consensus.rule_network import ProtocolFailedError
-from decmesh.studies.consensus.variants import duration_ns, parse_tick_ns
+from decmesh.studies.consensus.variants import checked_tick_ns
 from protocol.process.exit_codes import ExitCode
 
 BURST_NS_MAX = 3600e9
@@ -34,15 +34,9 @@ class ExactPlan(NamedTuple):
     notes: Sequence[str]
 
 
-def plan_of(
-    request: ConsensusRequest,
-    scheduler: str | None,
-    workers: int | None,
-    *,
-    processes: bool = False,
-) -> ExactPlan:
+def plan_of(request: ConsensusRequest) -> ExactPlan:
     """Return the searches that a request needs. Raises ValueError."""
-    _check_options(request, scheduler, workers, processes=processes)
+    _check_options(request)
     with_losses = cases_of(request)
     losses = list(dict.fromkeys(case.loss for case in with_losses))
     cases = list(dict.fromkeys(case._replace(loss=0.0) for case in with_losses))
@@ -72,20 +66,18 @@ def sample_notes(results: Sequence[ExactResult]) -> Iterator[str]:
         yield f"in a sampled series with faults, {error}; the rest of such a series is not checked"
 
 
-def _check_options(
-    request: ConsensusRequest, scheduler: str | None, workers: int | None, *, processes: bool
-) -> None:
+def _check_options(request: ConsensusRequest) -> None:
     """Raise ValueError for an option that a search would ignore, or for too many boards."""
     given = {
-        "--processes": processes,
+        "--processes": request.processes,
         "--channel superposition": request.wireless,
         "--range": request.ranges != RANGES,
         "--weakest": request.weakest != WEAKEST,
         "--noise": request.noise != 0.0,
         "--epochs": request.epochs is not None,
         "--frame": request.frame is not None,
-        "--scheduler": scheduler is not None,
-        f"--workers {workers}": workers not in (None, 1),
+        "--scheduler": request.scheduler is not None,
+        f"--workers {request.workers}": request.workers not in (None, 1),
     }
     for option in filter(given.get, given):
         raise ValueError(f"--exact cannot be combined with {option}; omit one of them")
@@ -102,8 +94,8 @@ def _burst_ticks(request: ConsensusRequest, loss: float) -> float | None:
     """Return the mean length of a burst. Raises ValueError if it cannot give the mean loss."""
     if request.burst is None:
         return None
-    tick_ns = parse_tick_ns(request.tick)
-    burst_ns = round(duration_ns(request.burst, "--burst"))
+    tick_ns = checked_tick_ns(request.tick)
+    burst_ns = round(request.burst.ns, 0)
     if not tick_ns <= burst_ns <= BURST_NS_MAX:
         raise ValueError(
             f"--burst {burst_ns / 1e6:g}ms is out of range; use one tick ({tick_ns / 1e6:g}ms) to"
