@@ -32,7 +32,7 @@ class LatencySummary(NamedTuple):
     """Link frames that carried a vote, including lost ones; in a wireless election, broadcasts."""
     bytes_per_election: Percentiles | None
     """Total size of those frames; None in a wireless election, which is analogue. With spare links,
-    as in a healthy ring; `decmesh log --frames` prints the true sizes."""
+    as in a healthy ring; `decmesh log --frames --json` has the true sizes."""
     elections_covered: dict[str, int]
     """For each of the six keys above, the number of elections that its percentiles cover."""
     wall_latency_halted: int

@@ -7,7 +7,7 @@ leaves fewer frames to copy, and only a replay of the relays gives the sizes tha
 from protocol.robot.scenario import Scenario
 
 RING_LABEL = "as in a healthy ring"
-TRUE_SIZES = "decmesh log --frames prints the true sizes"
+TRUE_SIZES = "decmesh log --frames --json has the true sizes"
 RING_NOTE = (
     f"election bytes are counted {RING_LABEL}, and can be twice the true ones during a fault;"
     f" {TRUE_SIZES}"
