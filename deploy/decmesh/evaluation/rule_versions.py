@@ -114,6 +114,6 @@ def check_version(entry: Entry, run: StoredRun) -> None:
     version = entry.get(RULES, UNVERSIONED)
     if not isinstance(version, int) or version > current_version():
         raise ValueError(f"unknown version {version!r} of the rules")
-    for change in CHANGES:
-        if change.version > version and change.affects(run):
-            raise ValueError(f"the rules on {change.subject} have changed")
+    later = (change for change in CHANGES if change.version > version)
+    if subjects := [change.subject for change in later if change.affects(run)]:
+        raise ValueError(f"the rules on {', '.join(subjects)} have changed")
