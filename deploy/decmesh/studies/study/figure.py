@@ -55,6 +55,8 @@ ROW_PANELS_MAX = 3
 """More measures than this are arranged in two columns."""
 CATEGORY_WIDTH = 0.6
 """The series share this part of the distance between two categories."""
+SPAN_MIN = 0.3
+"""Without intervals, an axis spans at least this part of its largest value."""
 FRACTION_MARGIN = 0.05
 SEED_DOTS: dict[str, Any] = {
     "linestyle": "none",
@@ -93,14 +95,15 @@ def study_figure(
     *,
     sampled: bool,
     scenario: str = "",
+    note: str = "",
 ) -> list[Path]:
     """Draw all panels and return the files written. Raises OSError.
 
     `keys` is empty if only the seed varies. `sampled` indicates that the values were sampled
-    instead of forming a grid. `scenario` is the name in the caption.
+    instead of forming a grid. `scenario` is the name in the caption, and `note` ends it.
     """
     with style.context(["default", STYLE]):
-        drawing = study_drawing(rows, keys, measured, sampled=sampled, scenario=scenario)
+        drawing = study_drawing(rows, keys, measured, sampled=sampled, scenario=scenario, note=note)
         return save_figure(drawing, stem)
 
 
@@ -111,6 +114,7 @@ def study_drawing(
     *,
     sampled: bool,
     scenario: str = "",
+    note: str = "",
 ) -> Figure:
     """Draw all panels. The caller must have activated the plot style."""
     if FALLS not in measured and any(row["ending"] == FELL for row in rows):
@@ -121,8 +125,8 @@ def study_drawing(
     if sampled or len(keys) not in (1, 2):  # One key is the axis, and a second one gives the lines.
         figure = _scatter_figure(rows, scales, measured, points if seeds > 1 else [])
     else:
-        figure = _line_figure(rows, scales, measured)
-    _add_caption(figure, _caption(scenario, seeds, has_keys=bool(keys)))
+        figure = _line_figure(rows, scales, measured, has_bars=seeds > 1)
+    _add_caption(figure, f"{_caption(scenario, seeds, has_keys=bool(keys))} {note}")
     return figure
 
 
@@ -135,7 +139,7 @@ def _points(rows: Sequence[Row], keys: Sequence[str]) -> list[list[Row]]:
 
 
 def _line_figure(
-    rows: Sequence[Row], scales: Sequence[KeyScale], measured: Sequence[str]
+    rows: Sequence[Row], scales: Sequence[KeyScale], measured: Sequence[str], *, has_bars: bool
 ) -> Figure:
     """Plot against the key with the most values, with a series for each value of the other key."""
     x, *others = sorted(scales, key=lambda scale: (-len(scale.values), not scale.is_ordered))
@@ -157,6 +161,8 @@ def _line_figure(
             else:
                 _line(axes, shifted, line_rows, name, label=label, **line_style)
         x.label(axes, WIDTH_IN / columns - Y_AXIS_IN)
+        if not has_bars and measure_label(name).unit != PERCENT:
+            _limit_zoom(axes)
         _scale_values(axes, rows, name)
         _label_values(axes, rows, name)
     for axes in panels[len(measured) :]:
@@ -164,6 +170,13 @@ def _line_figure(
     if series:
         _add_series_legend(figure, series)
     return figure
+
+
+def _limit_zoom(axes: Axes) -> None:
+    """Keep a tiny difference from filling a panel in which no interval shows its significance."""
+    low, high = axes.get_ylim()
+    if (missing := SPAN_MIN * max(abs(low), abs(high)) - (high - low)) > 0.0:
+        axes.set_ylim(low - missing / 2, high + missing / 2)
 
 
 def _add_series_legend(figure: Figure, series: KeyScale) -> None:
@@ -348,7 +361,7 @@ def _add_caption(figure: Figure, caption: str) -> None:
     if any(line.get_label() == NO_VALUE for axes in figure.axes for line in axes.lines):
         notes.append("\N{MULTIPLICATION SIGN} on the axis: no value")
     if any(text.get_color() == LIMIT_COLOUR for text in texts):
-        caption += " Red dashes: a requirement's limit."
+        notes.append("red dashes: required limit")
     paragraphs = filter(None, ("; ".join(notes), caption))
     lines = "\n".join(wrapped(each, NOTE_SIZE, WIDTH_IN - Y_AXIS_IN) for each in paragraphs)
     figure.set_figheight(figure.get_figheight() + NOTE_IN * (1 + lines.count("\n")))

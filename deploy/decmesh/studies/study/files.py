@@ -9,12 +9,14 @@ from decmesh.atomic_file import atomic_text
 from decmesh.recording.table_files import Column, sparse, write_tables
 from decmesh.scenario.reading import read_scenario, resolve_paths, tree_of
 from decmesh.scenario.writing import scenario_text
-from decmesh.studies.study.requirements import EVIDENCE, requirement_columns
+from decmesh.studies.study.requirements import EVIDENCE, RANKED_VALUES, requirement_columns
 from decmesh.studies.study.row_judgement import STATUS
 from decmesh.studies.study.run import Study
 from decmesh.studies.study.task import SUMMARY, Row
 
 RUNS = "runs"
+NESTED = SUMMARY, EVIDENCE, RANKED_VALUES
+"""The keys of a row that are not columns."""
 
 
 def write_scenario(source: str, settings: Sequence[str], file: Path) -> None:
@@ -39,7 +41,7 @@ def write_rows(study: Study) -> list[Path]:
 def row_columns(study_rows: Sequence[Row]) -> dict[str, Column]:
     """Return the columns of `runs.csv`."""
     rows = [row | requirement_columns(row) for row in study_rows]
-    names = dict.fromkeys(name for row in rows for name in row if name not in (SUMMARY, EVIDENCE))
+    names = dict.fromkeys(name for row in rows for name in row if name not in NESTED)
     ordered = sorted(names, key=lambda name: name == STATUS)  # The others keep their positions.
     return {name: _column([row.get(name) for row in rows]) for name in ordered}
 

@@ -10,12 +10,16 @@ requirements.
 A fail-over or recovery time is too short if its outage never happened, so a candidate's `Tier`
 comes before its cost. Candidates that all miss an outage alike keep the order of their costs.
 
+Solutions are ranked by the value that a requirement would use, so that failed elections cannot
+shorten a time. Those with an infinite value come last, in the order of their failures.
+
 The same seed requests the same runs, so an interrupted optimisation resumes from its journal.
 """
 
 from collections.abc import Callable, Iterable, Sequence
 from enum import IntEnum
-from math import ceil, isinf
+from math import ceil, inf, isinf
+from statistics import fmean
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -26,11 +30,14 @@ from decmesh.metrics.judging.judgement import Gate
 from decmesh.metrics.judging.kinds import Category
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import violations
+from decmesh.metrics.measures.names import covered_by, measure_of, with_side
+from decmesh.metrics.measures.record import Percentile
+from decmesh.metrics.posture.indices import split_side
 from decmesh.studies.run_status import status_in
 from decmesh.studies.study.design import Point, ValueRange
 from decmesh.studies.study.groups import is_valid
 from decmesh.studies.study.outages import OUTAGE_CAVEATS, misses_outage
-from decmesh.studies.study.requirements import excess, results_in
+from decmesh.studies.study.requirements import excess, required_value_in, results_in
 from decmesh.studies.study.row_judgement import row_judgement
 from decmesh.studies.study.task import Row
 from plant_server.session.record import COMPLETE
@@ -51,15 +58,17 @@ RunAll = Callable[[list[Point]], list[Row]]
 
 
 class Tier(IntEnum):
-    """The classes of candidates, the best first. A measure that needs no outage has only one."""
+    """The classes of candidates, the best first. Most measures have only the first."""
 
     ORDINARY = 0
     SOME_OUTAGES = 1
     """A solution that missed an outage, but measured another one or that of another seed."""
-    EXCLUDED = 2
-    NO_OUTAGE = 3
+    INFINITE = 2
+    """A solution with an infinite `required_mean`. Its cost is its share of failures."""
+    EXCLUDED = 3
+    NO_OUTAGE = 4
     """No run measured an outage. If another candidate fell in its outage, there is no solution."""
-    INVALID = 4
+    INVALID = 5
     """Every run failed or diverged."""
 
 
@@ -156,9 +165,16 @@ def minimise(
 
 def rank(runs: Sequence[Row], measure: str, gate: Gate = gates.SOLUTION) -> Rank:
     """Rank a candidate by the runs of its seeds."""
+    if measure in OUTAGE_CAVEATS:
+        return _outage_rank(runs, measure, gate)
+    if is_solution(runs, measure, gate):
+        return _solution_rank(Tier.ORDINARY, runs, measure)
+    tier = Tier.EXCLUDED if measure_of(measure).can_be_infinite else Tier.ORDINARY
+    return Rank(tier, mean_cost(runs, measure, gate))
+
+
+def _outage_rank(runs: Sequence[Row], measure: str, gate: Gate) -> Rank:
     mean = mean_cost(runs, measure, gate)
-    if measure not in OUTAGE_CAVEATS:
-        return Rank(Tier.ORDINARY, mean)
     if not (valid := list(filter(is_valid, runs))):
         return Rank(Tier.INVALID, mean)
     measured = [row for row in valid if row[measure] or not misses_outage(row, measure)]
@@ -167,8 +183,32 @@ def rank(runs: Sequence[Row], measure: str, gate: Gate = gates.SOLUTION) -> Rank
     if not is_solution(runs, measure, gate):
         return Rank(Tier.EXCLUDED, mean)
     if any(misses_outage(row, measure) for row in runs):
-        return Rank(Tier.SOME_OUTAGES, mean_cost(measured, measure, gate))
-    return Rank(Tier.ORDINARY, mean)
+        return _solution_rank(Tier.SOME_OUTAGES, measured, measure)
+    return _solution_rank(Tier.ORDINARY, runs, measure)
+
+
+def _solution_rank(tier: Tier, runs: Sequence[Row], measure: str) -> Rank:
+    if (mean := required_mean(runs, measure)) < inf:
+        return Rank(tier, mean)
+    return Rank(Tier.INFINITE, fmean(_failed_share(row, measure) for row in runs))
+
+
+def required_mean(runs: Sequence[Row], measure: str) -> float:
+    """Return the mean of a solution as requirements see it; infinite if a run did not recover."""
+    values = (required_value_in(row, measure) for row in runs)
+    return sum(inf if value is None else value for value in values) / len(runs)
+
+
+def _failed_share(row: Row, measure: str) -> float:
+    """Return the share of a run's elections that failed; 1 for an outage without an end."""
+    if not isinstance(measure_of(measure).kind, Percentile):
+        return float(isinf(required_mean([row], measure)))
+    side, _ = split_side(measure)
+    if not (elections := row[with_side(side, "epochs")]):
+        return 1.0
+    if covered := covered_by(measure):
+        return float(1.0 - row[covered] / elections)
+    return float(sum(row[with_side(side, name)] for name in ("none_enabled", "several_enabled")))
 
 
 def is_solution(runs: Sequence[Row], measure: str, gate: Gate = gates.SOLUTION) -> bool:

@@ -57,7 +57,8 @@ def stored_row(task: StudyTask, entry: Entry) -> Row:
     # A follow-up that decided nothing may have met a full disk, which release 0.5.0 stored.
     if (run.is_followed and Category.UNDECIDED in categories) or not _has_evidence(task, row):
         raise KeyError(EVIDENCE)
-    row[RANKED_VALUES] = _ranked_values(row, [] if status.ending == DIVERGED else run.required)
+    ranked = [*run.required, *(task.measured[:1] if task.optimising else ())]
+    row[RANKED_VALUES] = _ranked_values(row, [] if status.ending == DIVERGED else ranked)
     row_results(task.scenario.requirements, row)  # Raises KeyError if a value is missing.
     return row
 

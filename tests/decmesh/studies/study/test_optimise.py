@@ -1,0 +1,46 @@
+"""Failed elections must not make a candidate look fast."""
+
+import json
+
+import pytest
+
+from decmesh.studies.study.optimise import rank
+from decmesh.studies.study.requirements import RANKED_VALUES
+from tests.commands import decmesh
+from tests.decmesh.studies.study.test_outages import row
+
+
+@pytest.mark.parametrize("measure", ["latency_p50_ms", "leader_p99_ms"])
+def test_candidates_rank_by_required_value_and_then_by_failures(measure):
+    def run(value, required, failed, ending="complete"):
+        counts = {"epochs": 30, "latency_elections": 30 - failed}
+        shares = {"none_enabled": 0.0, "several_enabled": failed / 30}
+        ranked = {RANKED_VALUES: {measure: required}}
+        return row(value, ending=ending, measure=measure) | counts | shares | ranked
+
+    best_first = [
+        [run(5, 5, 0)],
+        [run(4, 6, 10)],
+        [run(1, 1, 0), run(3, None, 20)],
+        [run(3, None, 16)],
+        [run(2, None, 23)],
+        [run(1, 1, 0), run(1, 1, 0, "fell")],
+    ]
+    assert sorted(best_first[::-1], key=lambda runs: rank(runs, measure)) == best_first
+
+
+@pytest.mark.parametrize("measure", ["failover_ms", "recovery_ms"])
+def test_an_outage_without_an_end_ranks_behind_a_long_one(measure):
+    unfinished = row(10.0, measure=measure) | {RANKED_VALUES: {measure: None}}
+    assert rank([row(900.0, measure=measure)], measure) < rank([unfinished], measure)
+
+
+@pytest.mark.slow
+def test_a_new_and_a_resumed_search_choose_rounds_that_always_agree(tmp_path):
+    options = "--set=run.duration_s=3", "--set=link.loss=0.3", "--vary=election.rounds=2:8:3"
+    search = "--optimise=latency_p99_ms", "--measure=agreed", "--samples=5", "--workers=1"
+    for _ in range(2):
+        result = decmesh("study", "paper", *options, *search, "--json", f"--out={tmp_path}")
+        facts = json.loads(result.stdout)
+        assert (facts["least"], facts["groups"][0]["spreads"]["agreed"]["mean"]) == (5, 1)
+        assert RANKED_VALUES not in (tmp_path / "runs.csv").read_text()
