@@ -18,9 +18,10 @@ UNITS = {
     "deg": "°", "deg_s": "°/s", "deg_s2": "°/s²", "rad": "rad", "rad_s": "rad/s",
     "m": "m", "cm": "cm", "mm": "mm", "m_s": "m/s", "m_s2": "m/s²", "kg": "kg", "kg_m2": "kg m²",
     "n": "N", "n_s": "N s", "n_m": "N/m", "n_s_m": "N s/m", "nm": "N m", "nm_s": "N m/s",
-    "nm_rad": "N m/rad", "nm_s_rad": "N m s/rad", "nm_rad_s": "N m/(rad s)",
+    "nm_rad": "N m/rad", "nm_s_rad": "N m s/rad", "deg_nm": "°/(N m)",
 }  # fmt: skip
 """The symbol of the unit that ends the name of a key."""
+UNITS |= {f"{suffix}_per_sqrt_hz": f"{symbol}/√Hz" for suffix, symbol in UNITS.items()}
 ACRONYMS = frozenset({"mcu", "imu", "com"})
 
 

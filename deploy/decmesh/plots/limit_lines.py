@@ -8,24 +8,27 @@ from matplotlib.axes import Axes
 from decmesh.scenario.requirements import Requirement
 
 LIMIT_COLOUR = "#b2182b"
-LINE: dict[str, Any] = {"color": LIMIT_COLOUR, "linewidth": 0.8, "linestyle": (0, (5, 2))}
+LINE: dict[str, Any] = {
+    "color": LIMIT_COLOUR,
+    "linewidth": 0.8,
+    "linestyle": (0, (5, 2)),
+    "zorder": 3,
+}
 REACH = 10.0
 """An axis grows by at most this multiple of its magnitude, so that a limit flattens no curve."""
-MARGIN = 0.12
+MARGIN = 0.06
 Range = tuple[float, float]
 
 
-def range_with_limits(
-    ends: Range, requirements: Iterable[Requirement], scale: float = 1.0
-) -> Range:
-    """Widen the range of an axis to the limits within its reach. See `draw_limits` for `scale`."""
+def range_with_limits(ends: Range, requirements: Iterable[Requirement]) -> Range:
+    """Widen the range of an axis to the limits within its reach."""
     low, high = ends
     reach = REACH * max(abs(low), abs(high))
-    limits = [scale * each.limit for each in requirements]
+    limits = [each.limit for each in requirements]
     near = [limit for limit in limits if low - reach <= limit <= high + reach]
     least, most = min([low, *near]), max([high, *near])
     margin = MARGIN * (most - least)
-    return least - margin * (least < low), most + margin * (most > high)
+    return ends if (least, most) == (low, high) else (least - margin, most + margin)
 
 
 def draw_limits(
@@ -33,22 +36,22 @@ def draw_limits(
     requirements: Iterable[Requirement],
     *,
     vertical: bool = False,
-    scale: float = 1.0,
     ends: Range | None = None,
 ) -> None:
     """Draw a line at each limit. The axis must have its final range.
 
-    `scale` converts a limit to the unit of the axis. A limit beyond `ends`, by default those of the
-    axis, is only named there.
+    A limit beyond `ends`, by default those of the axis, is only named there.
     """
     low, high = ends or (axes.get_xlim() if vertical else axes.get_ylim())
     texts: dict[float, list[str]] = {}
     for requirement in dict.fromkeys(requirements):
-        limit = scale * requirement.limit
+        limit = requirement.limit
         place = min(max(limit, low), high)
         if place == limit:
             (axes.axvline if vertical else axes.axhline)(limit, **LINE)
-        texts.setdefault(place, []).append(f"{requirement}{' (off scale)' * (place != limit)}")
+        texts.setdefault(place, []).append(
+            str(requirement) + ("" if place == limit else " (off scale)")
+        )
     for order, place in enumerate(sorted(texts)):
         # Labels face the middle, and alternate between the two ends so that close ones stay apart.
         is_high, is_far = place > (low + high) / 2, order % 2 == 0

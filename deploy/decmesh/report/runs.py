@@ -10,7 +10,9 @@ from decmesh.recording.epochs import Epochs
 from decmesh.recording.reading import read_recording
 from decmesh.recording.time_range import WHOLE_RUN, TimeRange
 from decmesh.report.comparison.differences import differences, run_labels
+from decmesh.report.limits import on_leg
 from decmesh.report.page import Remark
+from decmesh.scenario.requirements import Requirement
 from decmesh.tabular.column_statistics import (
     parts,
 )
@@ -31,6 +33,16 @@ class ReportedRun:
     analysis: RunAnalysis
     leg_suffix: str = ""
     """The end of the file names of one leg's pictures, such as `-left`; empty for a whole run."""
+    leg_limits: Sequence[Requirement] | None = None
+    """The robot's requirements that apply to this leg; None for a whole run."""
+
+    @property
+    def limits(self) -> Sequence[Requirement]:
+        """The valid requirements, for plots."""
+        if self.leg_limits is not None:
+            return self.leg_limits
+        results = self.analysis.requirements
+        return [Requirement(one.measure, one.operator, one.limit) for one in results if one.measure]
 
     @property
     def two_legs(self) -> bool:
@@ -132,7 +144,10 @@ def by_leg(runs: Sequence[ReportedRun]) -> list[ReportedRun]:
         for side, leg in run.analysis.legs.items():
             assert leg.recording is not None
             label = f"{run.label}, {side} leg" if len(runs) > 1 else f"{side} leg"
-            split.append(ReportedRun(run.number, label, run.folder, leg.recording, leg, f"-{side}"))
+            limits = on_leg(run.limits, side)
+            split.append(
+                ReportedRun(run.number, label, run.folder, leg.recording, leg, f"-{side}", limits)
+            )
     return split
 
 

@@ -2,6 +2,7 @@
 
 from bisect import bisect_left
 from collections import Counter
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import numpy as np
@@ -15,11 +16,13 @@ from decmesh.metrics.network.line_loads import line_loads
 from decmesh.metrics.network.link_counts import MISSED
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
+from decmesh.plots.limit_lines import draw_limits
 from decmesh.recording.arrays import LinkHistory, Recording
 from decmesh.recording.bus_history import BACKGROUND, END_NS, LINK, SENT_TICK, START_NS, BusHistory
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.line_text import busiest_lines
+from decmesh.scenario.requirements import Requirement
 from decmesh.tabular.columns import Integers, blocks
 
 BINS_MAX = 500
@@ -42,7 +45,7 @@ class _Row(NamedTuple):
     links: list[LinkHistory]
 
 
-def bus_load(run: Trajectory, bus: BusHistory) -> Figure:
+def bus_load(run: Trajectory, bus: BusHistory, requirements: Sequence[Requirement] = ()) -> Figure:
     """Draw each line's mean load in short intervals; for a single line, also the busiest tick."""
     every = bus.layout.settings.every_ticks
     ticks = every * max(1, -(-run.ticks // (BINS_MAX * every)))
@@ -61,6 +64,7 @@ def bus_load(run: Trajectory, bus: BusHistory) -> Figure:
         axes.stairs(peaks, edges_s, baseline=None, color=VOTE, linewidth=0.7, label="busiest tick")
     axes.set(xlabel="Time (s)", ylabel="Bus load", ylim=(0.0, 1.03), xlim=edges_s[[0, -1]])
     axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
+    draw_limits(axes, (each for each in requirements if each.measure == "bus_load"))
     add_legend(figure, loc="outside upper right", ncols=4)
     return figure
 

@@ -13,12 +13,16 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import MaxNLocator, PercentFormatter
 
+from decmesh.metrics.measures.table import LATENCY, ROUNDS, WALL_LATENCY
 from decmesh.plots.drawing import PALE
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
+from decmesh.plots.limit_lines import draw_limits, range_with_limits
 from decmesh.plots.text_size import wrapped
 from decmesh.report.charts.distributions import log_limits, log_ms_axis
 from decmesh.report.election_samples import ElectionSamples, Samples
+from decmesh.report.limits import on_series
+from decmesh.scenario.requirements import Requirement
 from decmesh.tabular.columns import Floats
 from protocol.counts import counted
 
@@ -29,12 +33,13 @@ DASHES = ("-", (0, (4, 1.5)), (0, (1.2, 1.2)), (0, (6, 1.5, 1.2, 1.5)))
 THICKEST, THINNEST = 2.4, 1.0
 LEFT_IN, RIGHT_IN, TOP_IN, PANEL_IN, AXIS_IN = 0.6, 0.15, 0.1, 1.5, 0.45
 LEGEND_SIZE, LEGEND_LINE_IN = 6.5, 0.14
+PANEL_SERIES = ROUNDS, LATENCY, WALL_LATENCY
 STEPS_MAX = 1000
 LINEAR_RATIO_MAX = 20.0
 """Times whose largest exceeds this multiple of the smallest get a logarithmic axis."""
 
 
-def cumulative(runs: Sequence[Run]) -> Figure:
+def cumulative(runs: Sequence[Run], requirements: Sequence[Requirement] = ()) -> Figure:
     """Draw rounds and simulated latency, and wall-clock latency if a run has it."""
     panels: dict[str, list[Samples | None]] = {
         "Rounds to agreement": [samples.rounds for _, samples in runs],
@@ -57,7 +62,11 @@ def cumulative(runs: Sequence[Run]) -> Figure:
     styles = [_style(index, len(runs)) for index in range(len(runs))]
     for column, (name, series) in enumerate(panels.items()):
         axes = figure.add_subplot(grid[column])
+        limits = on_series(requirements, PANEL_SERIES[column])
         _format_quantity_axis(axes, name, [one.values for one in series if one], is_time=column > 0)
+        if axes.get_xscale() == "linear":
+            axes.set_xlim(right=range_with_limits(axes.get_xlim(), limits)[1])
+        draw_limits(axes, limits, vertical=True)
         _format_share_axis(axes, labelled=column == 0)
         for samples, style in zip(series, styles, strict=True):
             if samples and samples.total:

@@ -12,10 +12,12 @@ from matplotlib.ticker import MaxNLocator
 from decmesh.plots.drawing import INK, SEGMENT_COLOURS, SEGMENT_STYLES
 from decmesh.plots.figures import WIDTH_IN
 from decmesh.plots.legends import add_legend
+from decmesh.plots.limit_lines import draw_limits
 from decmesh.plots.signal_steps import Steps
 from decmesh.plots.text_size import legend_columns, legend_rows, names_width_in
 from decmesh.report.charts import strips
 from decmesh.report.charts.timeline import draw_timeline, lane_names
+from decmesh.report.limits import on_signal
 from decmesh.report.runs import ReportedRun, by_leg
 
 PANEL_IN, LEGEND_ROW_IN = 0.7, 0.13
@@ -58,6 +60,7 @@ def signal_chart(
     for axes, (name, value_range) in zip(rows, limits.items(), strict=False):
         axes.set_ylim(value_range)
         _draw_panel(axes, run, name, panels.get(name, {}), styles)
+        draw_limits(axes, on_signal(run.limits, name))
     for axes, leg in zip(rows[len(limits) :], legs, strict=False):
         strips.draw_winners(axes, strips.Strips(leg.recording, leg.epochs, ()))
     if lanes:

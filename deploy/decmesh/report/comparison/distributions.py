@@ -25,10 +25,11 @@ def distributions(runs: Sequence[ReportedRun], pictures: Pictures) -> Figure | R
         return None
     if not any(samples.rounds.total for _, samples in drawn):
         return Remark(ALWAYS_AGREED)
+    limits = [limit for run in runs for limit in run.limits]
     absent = ", ".join(label for label, samples in found if samples is None)
     return Figure(
         "Rounds and latency of all runs",
         READING + (f" Without a completed election: {absent}." if absent else ""),
-        [pictures.add("distributions", partial(cumulative, drawn))],
+        [pictures.add("distributions", partial(cumulative, drawn, limits))],
         wide=True,
     )

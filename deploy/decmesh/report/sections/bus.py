@@ -30,7 +30,7 @@ def bus(runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None) -> I
     blocks += pictures.add_per_run(
         "bus-load",
         with_bus,
-        lambda run: bus_load(run.recording.trajectory, _history(run)),
+        lambda run: bus_load(run.recording.trajectory, _history(run), run.limits),
         title="Bus load",
         reading="Share of the time in which the bus was busy."
         + f" Each curve is one line, of at most {LINES_NAMED_MAX}." * has_lines,

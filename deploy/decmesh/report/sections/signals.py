@@ -6,9 +6,11 @@ from functools import partial
 import numpy as np
 
 from decmesh.plots.drawing import time_limits_s
+from decmesh.plots.limit_lines import range_with_limits
 from decmesh.plots.signal_steps import SCALE_MAX, signal_steps, signals_by_name
 from decmesh.recording.signal_columns import Signal
 from decmesh.report.charts.signals import Panel, signal_chart, value_limits
+from decmesh.report.limits import on_signal
 from decmesh.report.page import Block, Figure, PageTable, Remark, Section
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, remarks
@@ -50,9 +52,13 @@ def _dropped(runs: Sequence[ReportedRun]) -> Iterator[Remark]:
 def _figures(runs: Sequence[ReportedRun], names: list[str], pictures: Pictures) -> Iterator[Figure]:
     panels = {run: _panels(run, names) for run in runs}
     time_s = time_limits_s(*(run.recording.trajectory for run in runs))
+    required = [limit for run in runs for limit in run.limits]
     for part, first in enumerate(range(0, len(names), PANELS_PER_FIGURE), 1):
         limits = {
-            name: value_limits(c for run in runs for c in panels[run].get(name, {}).values())
+            name: range_with_limits(
+                value_limits(c for run in runs for c in panels[run].get(name, {}).values()),
+                on_signal(required, name),
+            )
             for name in names[first : first + PANELS_PER_FIGURE]
         }
         yield from pictures.add_per_run(

@@ -3,11 +3,11 @@
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from matplotlib import rcParams
 from matplotlib.axes import Axes
 from matplotlib.ticker import MaxNLocator, NullFormatter
 
 from decmesh.plots.axis_labels import key_label
+from decmesh.plots.figures import STYLE
 from decmesh.plots.text_size import drawable, width_in, wrapped
 from decmesh.studies.study.run import SEED
 
@@ -48,7 +48,7 @@ class KeyScale(NamedTuple):
     def label(self, axes: Axes, length_in: float) -> None:
         """Label the axis of a panel that is about `length_in` wide."""
         label = key_label(self.key)
-        axes.set_xlabel(wrapped(str(label), rcParams["axes.labelsize"], length_in))
+        axes.set_xlabel(wrapped(str(label), STYLE["axes.labelsize"], length_in))
         if not self.numeric:
             self._label_categories(axes, length_in)
             return
@@ -62,7 +62,7 @@ class KeyScale(NamedTuple):
 
     def _label_categories(self, axes: Axes, length_in: float) -> None:
         texts = [self.text(value) for value in self.values]
-        widest_in = max(width_in(text, rcParams["xtick.labelsize"]) for text in texts)
+        widest_in = max(width_in(text, STYLE["xtick.labelsize"]) for text in texts)
         tilted: dict[str, Any] = {"rotation": TILT_DEG, "ha": "right", "rotation_mode": "anchor"}
         fits = widest_in * len(texts) <= length_in
         axes.set_xticks(range(len(texts)), texts, **({} if fits else tilted))

@@ -1,0 +1,68 @@
+"""The seeds, intervals, labels and limits in the figure of a study."""
+
+import pytest
+
+from decmesh.metrics.measures.names import INDEX_LABELS
+from decmesh.metrics.posture.indices import Indices
+from decmesh.plots.axis_labels import key_label, measure_label
+from decmesh.plots.limit_lines import LIMIT_COLOUR
+from decmesh.studies.study.figure import study_drawing
+from decmesh.studies.study.requirements import RANKED_VALUES, REQUIREMENTS, row_results
+
+LATENCY = "latency_p99_ms"
+
+
+def runs(x, *values):
+    facts = {"x": x, "ending": "complete", "verdicts": ""}
+    return [facts | {"run.seed": seed, LATENCY: value} for seed, value in enumerate(values)]
+
+
+def drawn(rows, *, sampled=False):
+    return study_drawing(rows, ["x"], [LATENCY], sampled=sampled, scenario="arm.toml")
+
+
+def bars(figure):
+    return [tuple(line.get_ydata()) for line in figure.axes[0].lines if line.get_marker() == "_"]
+
+
+@pytest.mark.parametrize("sampled", [False, True])
+def test_seeds_are_dots_and_a_repeated_run_does_not_narrow_the_bar(sampled):
+    figure = drawn(runs(1, 4, 5, 6) * 2, sampled=sampled)
+    assert bars(figure) == [pytest.approx((2.516, 7.484), abs=1e-3)]
+    (dots,) = (line for line in figure.axes[0].lines if line.get_alpha())
+    assert {*dots.get_ydata()} == {4, 5, 6}
+    assert all(part in figure.get_supxlabel() for part in ("arm.toml", "3 seeds", "95 %"))
+    assert not bars(drawn(runs(1, 4), sampled=sampled))
+
+
+@pytest.mark.parametrize(
+    ("values", "style"), [((3, 1, 2), "-"), (("max", "quorum"), "None"), ((True, False), "None")]
+)
+def test_only_numbers_are_joined_and_in_their_order(values, style):
+    (line,) = drawn([row for x in values for row in runs(x, 4)]).axes[0].lines
+    assert line.get_linestyle() == style
+    assert [*line.get_xdata()] == sorted(line.get_xdata())
+
+
+@pytest.mark.parametrize("sampled", [False, True])
+def test_limits_are_drawn_and_a_violation_below_one_is_marked(sampled):
+    rows = runs(1, 4) + runs(2, 2)
+    rows[1][RANKED_VALUES] = {LATENCY: None}
+    for row in rows:
+        row[REQUIREMENTS] = row_results([f"{LATENCY} <= 9", f"{LATENCY} < 1e6"], row)
+    (axes,) = drawn(rows, sampled=sampled).axes
+    assert [line.get_ydata()[0] for line in axes.lines if line.get_color() == LIMIT_COLOUR] == [9]
+    assert 9 < axes.get_ylim()[1] < 11
+    places = {text.get_text(): text.xy for text in axes.texts}
+    assert places["!"] == (2, 2)
+    assert f"{LATENCY} < 1000000 (off scale)" in places
+
+
+def test_labels_have_words_and_units():
+    assert (*INDEX_LABELS,) == Indices._fields
+    assert str(measure_label("left_agreed")) == "Elections with agreement, left leg (%)"
+    assert str(measure_label("TS_overshoot_deg")) == "Overshoot of TS (°)"
+    assert str(measure_label("left_hip.term.max")) == "left_hip.term, max"
+    assert str(key_label("board.*.servo.kd_nm_s_rad")) == "Board servo kd (N m s/rad)"
+    assert key_label("imu_noise_deg_per_sqrt_hz") == ("IMU noise", "°/√Hz")
+    assert key_label("board.hip.params.loss") == ("board.hip.params.loss", "")
