@@ -8,8 +8,7 @@ import pytest
 
 import decmesh as api
 from decmesh.cli.measure_consensus import consensus
-from decmesh.studies.consensus import driver
-from decmesh.studies.consensus.exact import budget
+from decmesh.studies.consensus.exact import budget, searches
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import StoppedError
 from tests.commands import decmesh
@@ -145,14 +144,14 @@ def test_an_unusable_rule_leaves_the_other_protocols(folder, rule, code):
 
 
 def test_a_stop_keeps_the_finished_searches(monkeypatch, capsys):
-    search_case = driver.search_case
+    search_case = searches.search_case
 
     def stopped_at_four_boards(plan, case, advance):
         if case.boards == 4:
             raise StoppedError
         return search_case(plan, case, advance)
 
-    monkeypatch.setattr(driver, "search_case", stopped_at_four_boards)
+    monkeypatch.setattr(searches, "search_case", stopped_at_four_boards)
     with pytest.raises(StoppedError):
         consensus(exact=True, as_json=True)
     result = json.loads(capsys.readouterr().out)
