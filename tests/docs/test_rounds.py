@@ -11,7 +11,6 @@ from tests.docs.shell import INSTALLATION, check_session, run_blocks
 pytestmark = pytest.mark.slow
 
 ROUNDS = CHAPTERS / "rounds.md"
-ELECTIONS = CHAPTERS / "reference/elections.md"
 HOSTS = CHAPTERS / "hosts.md"
 SESSIONS = [
     block
@@ -20,10 +19,10 @@ SESSIONS = [
 ]
 
 
-def command_of(title: str, page: Path = ROUNDS) -> str:
-    """Return the only bash block in a section of a page."""
+def command_of(title: str) -> str:
+    """Return the only bash block in a section of "Rounds and latency"."""
     (command,) = (
-        fence["text"] for fence in FENCE.finditer(section(page, title)) if fence["kind"] == "bash"
+        fence["text"] for fence in FENCE.finditer(section(ROUNDS, title)) if fence["kind"] == "bash"
     )
     return command.rstrip("\n")
 
@@ -32,36 +31,9 @@ def output_of(command: str, folder: Path) -> str:
     return run_blocks([INSTALLATION, Block("bash", f"{command}\n", None)], folder)[-1]
 
 
-def documented_rows(title: str) -> list[list[str]]:
-    """Return the numbers in each row of a section's first table, which has a label per row."""
-    table = re.search(r"^\|-.*\n((?:\|.*\n)+)", section(ELECTIONS, title), re.MULTILINE)
-    assert table
-    return [re.findall(r"\| ([\d,]+) ", row) for row in table[1].splitlines()]
-
-
 @pytest.mark.parametrize("block", SESSIONS, ids=lambda block: "-".join(block.text.split()[2:4]))
 def test_example_prints_the_documented_output(block: Block, tmp_path: Path) -> None:
     check_session(block, tmp_path)
-
-
-def test_failover_study_gives_the_documented_table(tmp_path: Path) -> None:
-    title = "Fail-over of the built-in protocols"
-    printed = output_of(f"{command_of(title, ELECTIONS)} --workers 1", tmp_path)
-    measured = re.findall(r"(\d+) +1/1", printed)
-    assert len(measured) == 16
-    assert "Verdict: INCONCLUSIVE (runs: 16 inconclusive)" in printed
-    assert measured == [cell for row in documented_rows(title) for cell in row]
-
-
-def test_protocol_comparison_gives_the_documented_table(tmp_path: Path) -> None:
-    title = "Built-in protocols under loss"
-    printed = output_of(f"{command_of(title, ELECTIONS)} --workers 1", tmp_path)
-    lossy = [line.split() for line in printed.splitlines() if "/100" in line][3:]
-    measured = [
-        [cells[-9], cells[-4], *(share.removesuffix(".0") for share in cells[-3:])]
-        for cells in lossy
-    ]
-    assert measured == documented_rows(title)
 
 
 @pytest.mark.processes

@@ -1,0 +1,103 @@
+"""The commands of "Consensus measurements" give the documented tables.
+
+A point's result does not depend on the other points, so each command is narrowed to those that its
+table lists. Wall-clock times depend on the host and are not compared.
+"""
+
+import csv
+import re
+import shlex
+from pathlib import Path
+
+import pytest
+
+from tests.commands import decmesh
+from tests.docs.documents import CHAPTERS, FENCE, section
+
+pytestmark = pytest.mark.slow
+
+PAGE = CHAPTERS / "results/consensus.md"
+
+
+def command_of(title: str) -> str:
+    """Return the only command of a section, as one line."""
+    (fence,) = FENCE.finditer(section(PAGE, title))
+    return fence["text"].replace("\\\n", " ")
+
+
+def narrowed(command: str, prefix: str, values: set[str]) -> str:
+    """Replace the list or range that follows `prefix` with `values`, in ascending order."""
+    (listed,) = re.findall(rf"{re.escape(prefix)}\S+", command)
+    return command.replace(listed, prefix + ",".join(sorted(values, key=float)))
+
+
+def output_of(command: str, folder: Path) -> str:
+    child = decmesh(*shlex.split(command)[1:], "--workers", "1", "--out", "out", cwd=folder)
+    assert child.returncode == 0, child.stderr
+    return child.stdout
+
+
+def measured_rows(command: str, folder: Path) -> list[dict[str, str]]:
+    output_of(command, folder)
+    (table,) = folder.glob("out/*.csv")
+    assert table.with_suffix(".png").exists()
+    return list(csv.DictReader(table.read_text(encoding="utf-8").splitlines()))
+
+
+def documented_rows(title: str) -> list[list[str]]:
+    """Return the cells in the body of a section's only table."""
+    (body,) = re.findall(r"^\|-.*\n((?:\|.*\n)+)", section(PAGE, title), re.MULTILINE)
+    return [row.strip("| ").split(" | ") for row in body.splitlines()]
+
+
+def test_network_sizes_give_the_documented_rounds(tmp_path: Path) -> None:
+    title = "Rounds and latency by network size"
+    documented = documented_rows(title)
+    command = narrowed(command_of(title), "--boards ", {row[1] for row in documented})
+    # The table is from processes, whose simulated figures must equal those of one process.
+    rows = measured_rows(command.replace("--processes", ""), tmp_path)
+    keys = ("graph", "boards", "diameter", "agreement_rounds_p50", "agreement_rounds_p99")
+    assert [[row[key] for key in keys] for row in rows] == [row[: len(keys)] for row in documented]
+    for row in rows:
+        assert float(row["agreed_in_diameter"]) == 1
+        assert float(row["latency_ms_p50"]) == int(row["agreement_rounds_p50"])
+
+
+def test_protocol_comparison_gives_the_documented_table(tmp_path: Path) -> None:
+    title = "Failed elections under loss"
+    counts = ("agreed_epochs", "enabled_2_or_more", "enabled_0")
+    measured = [
+        [
+            f"{float(row['latency_ms_p50']):g}",
+            f"{float(row['bytes_per_election']):,.0f}",
+            *(f"{100 * int(row[key]) / int(row['epochs']):.1f}" for key in counts),
+        ]
+        for row in measured_rows(narrowed(command_of(title), "--loss ", {"0.2"}), tmp_path)
+    ]
+    assert measured == [row[1:] for row in documented_rows(title)]
+
+
+def test_chain_study_gives_the_documented_table(tmp_path: Path) -> None:
+    title = "Motion by chain size"
+    documented = documented_rows(title)
+    command = narrowed(command_of(title), "body.modules=", {row[0] for row in documented})
+    measured = [
+        [
+            row["body.modules"],
+            {"True": "with", "False": "without"}[row["election.enabled"]],
+            f"{float(row['overshoot_deg']):.2f}",
+            f"{float(row['settling_band_s']):.2f}",
+            f"{float(row['energy_j']):.1f}",
+        ]
+        for row in measured_rows(command, tmp_path)
+    ]
+    assert measured == documented
+
+
+def test_failover_study_gives_the_documented_table(tmp_path: Path) -> None:
+    title = "Fail-over of the built-in protocols"
+    printed = output_of(command_of(title), tmp_path)
+    measured = [f"{time} ms" for time in re.findall(r"(\d+) +1/1", printed)]
+    assert len(measured) == 16
+    assert "Verdict: INCONCLUSIVE (runs: 16 inconclusive)" in printed
+    assert measured == [cell for row in documented_rows(title) for cell in row[1:]]
