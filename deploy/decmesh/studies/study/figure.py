@@ -188,7 +188,8 @@ def _add_series_legend(figure: Figure, series: KeyScale) -> None:
 
 
 def _label_values(axes: Axes, rows: Sequence[Row], name: str) -> None:
-    label = TITLE if measure_of(name).kind is Kind.FALL else str(measure_label(name))
+    has_bars = any(line.get_marker() == "_" for line in axes.lines)  # The caps of `draw_range`.
+    label = TITLE if has_bars and measure_of(name).kind is Kind.FALL else str(measure_label(name))
     axes.set_ylabel(wrapped(label, STYLE["axes.labelsize"], Y_LABEL_IN))
     total = group_of(rows, [name])
     if name in total.elections_covered and total.elections:

@@ -26,7 +26,8 @@ def test_candidates_rank_by_required_value_and_then_by_failures(measure):
         [run(2, None, 23)],
         [run(1, 1, 0), run(1, 1, 0, "fell")],
     ]
-    assert sorted(best_first[::-1], key=lambda runs: rank(runs, measure)) == best_first
+    ranks = [rank(runs, measure) for runs in best_first]
+    assert ranks == sorted(set(ranks))
 
 
 @pytest.mark.parametrize("measure", ["failover_ms", "recovery_ms"])
