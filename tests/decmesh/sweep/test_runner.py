@@ -70,5 +70,5 @@ def test_a_run_on_two_legs_is_freed_before_the_next_case():
         return sum(analysis() is not None for analysis in analyses)
 
     with gc_disabled():
-        counts = [_run_case(live_analyses, lambda _: None, (0, None))[1] for _ in range(3)]
+        counts = [_run_case(live_analyses, lambda _: {}, (0, None))[1] for _ in range(3)]
     assert counts == [1, 1, 1]
