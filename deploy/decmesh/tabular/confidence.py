@@ -3,6 +3,8 @@
 from decimal import ROUND_CEILING, Context
 from math import expm1, log
 
+P99_SAMPLES_MIN = 100
+P99_NOTE = f"A p99 of fewer than {P99_SAMPLES_MIN} elections is their maximum."
 CONFIDENCE = 0.95
 
 

@@ -22,7 +22,8 @@ from numpy.typing import NDArray
 from decmesh.studies.consensus.draws import draws, link_roots, uniform
 from decmesh.tabular.columns import Integers
 
-GRAPHS = ("line", "ring", "tree", "random", "small-world")
+RANDOM_GRAPHS = ("random", "small-world")
+GRAPHS = ("line", "ring", "tree", *RANDOM_GRAPHS)
 SHORTCUTS = 0.1
 """Random shortcuts of a small-world graph, as a fraction of the links in its ring."""
 _BEFORE_ALL_TICKS = -1

@@ -3,15 +3,15 @@
 from collections.abc import Iterator, Sequence
 from itertools import count
 
+from decmesh.studies.consensus.graphs import RANDOM_GRAPHS
 from decmesh.studies.consensus.rates import Rate, wilson
 from decmesh.studies.consensus.run import ConsensusRow
-from decmesh.tabular.confidence import CONFIDENCE
+from decmesh.tabular.confidence import CONFIDENCE, P99_NOTE, P99_SAMPLES_MIN
 
-P99_SAMPLES_MIN = 100
 ABOUT_HALF = 0.53
 """Four times the epochs leave slightly more than half of Wilson's interval."""
 MEMORY_NOTE = "A rule with memory needs several seeds: its intervals can be too narrow."
-P99_NOTE = f"A p99 of fewer than {P99_SAMPLES_MIN} elections is their maximum."
+GRAPH_NOTE = "A random graph is drawn once per seed: its intervals hold for that graph only."
 
 
 def precision_line(rows: Sequence[ConsensusRow]) -> str:
@@ -29,6 +29,8 @@ def sample_caveats(rows: Sequence[ConsensusRow]) -> Iterator[str]:
     """Yield the limits of the intervals and percentiles that apply to any row."""
     if any(row.may_have_memory for row in rows):
         yield MEMORY_NOTE
+    if any(row.graph in RANDOM_GRAPHS for row in rows):
+        yield GRAPH_NOTE
     if any(0 < size < P99_SAMPLES_MIN for row in rows for size in _sample_sizes(row)):
         yield P99_NOTE
 

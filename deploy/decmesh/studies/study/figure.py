@@ -75,7 +75,7 @@ FALLS = "fell"
 BINS, BIN_RUNS_MIN = 6, 5
 """For the fall rate, sampled runs are pooled: the most bins, and the fewest runs per bin."""
 NOTE_IN, NOTE_SIZE = 0.14, 6.5
-HIDDEN_VIOLATION = "!"
+HIDDEN_VIOLATION, OMITS_ELECTIONS = "!", "§"
 NO_VALUE = "_nolegend_"
 """Label of the crosses that stand for points without a value."""
 MARKS = {
@@ -83,6 +83,7 @@ MARKS = {
     FALLEN: "includes a fall",
     LOWER_BOUND: "lower bound",
     MISSED_OUTAGE: "outage missed",
+    OMITS_ELECTIONS: "omits failed elections",
     HIDDEN_VIOLATION: "violates the requirement, which also counts failures and the follow-up",
 }
 
@@ -221,14 +222,16 @@ def _with_value(rows: Sequence[Row], name: str) -> list[Row]:
     return [row for row in rows if is_valid(row) and row.get(name) is not None]
 
 
-def _violation_mark(rows: Sequence[Row], name: str) -> str:
-    """Mark a violation that the line does not show, such as one by failed elections."""
+def _failure_marks(rows: Sequence[Row], name: str) -> str:
+    """Mark the failed elections and the violations that the drawn value does not show."""
+    group = group_of(rows, [name])
+    is_partial = group.elections_covered.get(name, group.elections) < group.elections
     is_hidden = any(
         not result.met and Requirement(name, result.operator, result.limit).is_met_by(row[name])
         for row in _with_value(rows, name)
         for result in _results([row], name)
     )
-    return HIDDEN_VIOLATION * is_hidden
+    return OMITS_ELECTIONS * is_partial + HIDDEN_VIOLATION * is_hidden
 
 
 def _fall_line(axes: Axes, x: KeyScale, rows: Sequence[Row], **line_style: Any) -> None:
@@ -261,7 +264,7 @@ def _line(axes: Axes, x: KeyScale, rows: Sequence[Row], name: str, **line_style:
             values = [row[name] for row in defined]
             axes.plot([place] * len(values), values, color=line_style["color"], **SEED_DOTS)
             draw_range(axes, place, ends, line_style)
-        text = LOWER_BOUND * spread.lower_bound + marks(group, name) + _violation_mark(runs, name)
+        text = LOWER_BOUND * spread.lower_bound + marks(group, name) + _failure_marks(runs, name)
         mark_point(axes, place, spread.mean, text, line_style["color"])
     axes.plot(places, means, **line_style)
     _crosses(axes, [place for place, mean in zip(places, means, strict=True) if isnan(mean)])
@@ -312,7 +315,7 @@ def _dots(axes: Axes, x: KeyScale, rows: Sequence[Row], name: str, *, faint: boo
         bound = LOWER_BOUND if is_lower_bound(row, name) else ""
         is_marked = row["ending"] == FELL or misses_outage(row, name)
         text = bound + marks(group_of([row], [name]), name) if is_marked else bound
-        text += _violation_mark([row], name)
+        text += _failure_marks([row], name)
         mark_point(axes, x.at(row[x.key]), row[name], text, dots["color"])
     _crosses(axes, [x.at(row[x.key]) for row in rows if not is_valid(row) or row.get(name) is None])
 

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from matplotlib.axes import Axes
-from matplotlib.ticker import MaxNLocator, NullFormatter
+from matplotlib.ticker import LogLocator, MaxNLocator, NullFormatter
 
 from decmesh.plots.axis_labels import key_label
 from decmesh.plots.figures import STYLE
@@ -13,6 +13,8 @@ from decmesh.studies.study.run import SEED
 
 LOG_RATIO_MIN = 20.0
 """Positive values that span at least this ratio get a logarithmic axis."""
+DECADES_RATIO_MIN = 100.0
+"""A shorter logarithmic axis may contain only one power of ten, and needs more labels."""
 TILT_DEG = 30.0
 
 
@@ -54,6 +56,8 @@ class KeyScale(NamedTuple):
             return
         if self.is_ordered and 0 < LOG_RATIO_MIN * min(self.values) <= max(self.values):
             axes.set_xscale("log")
+            if max(self.values) < DECADES_RATIO_MIN * min(self.values):
+                axes.xaxis.set_major_locator(LogLocator(subs=(1.0, 2.0, 5.0)))
             axes.xaxis.set_minor_formatter(NullFormatter())
         elif all(isinstance(value, int) for value in self.values):
             whole = MaxNLocator("auto", integer=True, min_n_ticks=1, steps=[1, 2, 5, 10])

@@ -9,6 +9,7 @@ from scipy.stats import binom, binomtest
 from decmesh.studies.consensus.exact.search import search
 from decmesh.studies.consensus.network import run_batch, split_into_batches
 from decmesh.studies.consensus.precision import (
+    GRAPH_NOTE,
     MEMORY_NOTE,
     P99_NOTE,
     precision_line,
@@ -78,6 +79,7 @@ def test_caveats_appear_only_where_they_apply():
     assert not list(sample_caveats([plain]))
     assert list(sample_caveats([plain._replace(timed_epochs=99)] * 2)) == [P99_NOTE]
     assert list(sample_caveats([plain._replace(protocol="raft:Raft")])) == [MEMORY_NOTE]
+    assert list(sample_caveats([plain._replace(graph="random")])) == [GRAPH_NOTE]
 
 
 def test_the_intervals_are_appended_to_the_columns():

@@ -2,12 +2,15 @@
 
 import pytest
 
-from decmesh.metrics.measures.names import INDEX_LABELS
+from decmesh.metrics.measures.names import INDEX_LABELS, covered_by
 from decmesh.metrics.posture.indices import Indices
 from decmesh.plots.axis_labels import key_label, measure_label
 from decmesh.plots.limit_lines import LIMIT_COLOUR
 from decmesh.studies.study.figure import study_drawing
+from decmesh.studies.study.groups import group_of
 from decmesh.studies.study.requirements import RANKED_VALUES, REQUIREMENTS, row_results
+from decmesh.studies.study.table import table_notes
+from decmesh.tabular.confidence import P99_NOTE
 
 LATENCY = "latency_p99_ms"
 
@@ -56,6 +59,17 @@ def test_limits_are_drawn_and_a_violation_below_one_is_marked(sampled):
     places = {text.get_text(): text.xy for text in axes.texts}
     assert places["!"] == (2, 2)
     assert f"{LATENCY} < 1000000 (off scale)" in places
+
+
+@pytest.mark.parametrize("sampled", [False, True])
+def test_a_latency_that_omits_failed_elections_is_marked(sampled):
+    rows = runs(1, 4) + runs(2, 2)
+    for row, agreed in zip(rows, (100, 99), strict=True):
+        row |= {"epochs": 100, covered_by(LATENCY): agreed}
+    (axes,) = drawn(rows, sampled=sampled).axes
+    assert [text.xy for text in axes.texts if text.get_text() == "§"] == [(2, 2)]
+    notes = [[*table_notes([group_of([row], [LATENCY])])] for row in rows]
+    assert notes == [[], [P99_NOTE]]
 
 
 def test_labels_have_words_and_units():
