@@ -126,9 +126,9 @@ def _watch_plant(setup: JobSetup) -> TickTimer:
         timer.opened_ns += [times.opened_ns for _, times in block.closed]
         return block
 
-    def timed_tick(loop: PlantLockstepLoop, opened_ns: int) -> None:
+    def timed_tick(loop: PlantLockstepLoop, opened_ns: int, waited_s: float = 0.0) -> None:
         timer.opened_ns.append(opened_ns)
-        finish_tick(loop, opened_ns)
+        finish_tick(loop, opened_ns, waited_s)
 
     patch.object(PlantLockstepLoop, "step", timed_step).start()
     patch.object(PlantLockstepLoop, "_finish_tick", timed_tick).start()
