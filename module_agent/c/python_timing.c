@@ -13,7 +13,7 @@ enum { TIMING_KIND = 6, TIMING_FIELDS = 8, TICK_TIMING_FIELDS = 4, NOT_RECEIVED 
 #define SPAN_NS_MAX (0xFFFFLL * NS_PER_US)
 #define NEVER_NS LLONG_MAX
 
-typedef struct { /* The unsent ticks. Each timestamp takes at least one byte of their frame. */
+typedef struct { /* The ticks of one frame, in which each timestamp takes at least one byte. */
   long long stamps_ns[FRAME_BYTES_MAX], base_ns;
   Py_ssize_t rows, columns;
 } batch_t;
@@ -89,25 +89,31 @@ bool timing_ticked(const timing_t *timing, long long tick,
   return added && set_next_tick(timing, tick + 1);
 }
 
-/* Returns whether all unsent ticks fit into one frame; false also with an exception. */
+/* Read the oldest ticks, as many as `BoardTiming.frame` takes. Returns false if it leaves them to
+ * Python, or with an exception. */
 static bool read_batch(const timing_t *timing, batch_t *batch) {
-  Py_ssize_t rows = batch->rows = PyList_GET_SIZE(timing->ticks);
+  Py_ssize_t unsent = PyList_GET_SIZE(timing->ticks);
   Py_ssize_t columns = batch->columns = FIRST_ARRIVAL_TIME + PyTuple_GET_SIZE(timing->arrivals);
-  if (rows == 0 || rows * columns > FRAME_BYTES_MAX)
+  if (unsent == 0 || unsent * columns > FRAME_BYTES_MAX)
     return false;
-  batch->base_ns = NEVER_NS;
-  for (Py_ssize_t i = 0; i < rows * columns; i++) {
-    PyObject *stamp = PyList_GetItem(PyList_GET_ITEM(timing->ticks, i / columns), i % columns);
-    if (stamp == NULL)
-      return false;
-    int is_never;
-    long long ns = PyLong_AsLongLongAndOverflow(stamp, &is_never);
-    batch->stamps_ns[i] = is_never ? NEVER_NS : ns;
-    if (batch->stamps_ns[i] < batch->base_ns)
-      batch->base_ns = batch->stamps_ns[i];
+  long long base_ns = batch->base_ns = NEVER_NS;
+  for (batch->rows = 0; batch->rows < unsent; batch->rows++) {
+    long long *row_ns = &batch->stamps_ns[batch->rows * columns];
+    for (Py_ssize_t column = 0; column < columns; column++) {
+      PyObject *stamp = PyList_GetItem(PyList_GET_ITEM(timing->ticks, batch->rows), column);
+      if (stamp == NULL)
+        return false;
+      int is_never;
+      long long ns = PyLong_AsLongLongAndOverflow(stamp, &is_never);
+      row_ns[column] = is_never ? NEVER_NS : ns;
+      if (row_ns[column] < base_ns)
+        base_ns = row_ns[column];
+    }
+    if (batch->rows > 0 && row_ns[SENT_TIME] - base_ns > SPAN_NS_MAX)
+      break;
+    batch->base_ns = base_ns;
   }
-  long long last_sent_ns = batch->stamps_ns[(rows - 1) * columns + SENT_TIME];
-  return !PyErr_Occurred() && last_sent_ns - batch->base_ns <= SPAN_NS_MAX;
+  return !PyErr_Occurred();
 }
 
 static void write_ticks(writer_t *to, const batch_t *batch) {
@@ -135,8 +141,9 @@ bool timing_report(const timing_t *timing, long long last_tick, PyObject *read_u
   Py_XDECREF(usage);
   if (!has_usage)
     return false;
+  long long first_tick = last_tick + 1 - PyList_GET_SIZE(timing->ticks);
   long long header[TIMING_FIELDS - 1] = {
-      timing->run_id, timing->incarnation, last_tick + 1 - batch.rows, batch.base_ns, timing->clock,
+      timing->run_id, timing->incarnation, first_tick, batch.base_ns, timing->clock,
       cpu_us,         memory_kb,
   };
   uint8_t bytes[FRAME_BYTES_MAX];

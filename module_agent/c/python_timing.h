@@ -24,7 +24,6 @@ static inline bool timing_is_full(const timing_t *timing) {
   return PyList_GET_SIZE(timing->ticks) >= timing->ticks_max;
 }
 
-/* `put(timing.frame(read_usage()))`, directly after `last_tick`. Does nothing if the ticks are too
- * far apart for one frame. */
+/* `put(timing.frame(read_usage()))`, directly after `last_tick`. */
 bool timing_report(const timing_t *timing, long long last_tick, PyObject *read_usage,
                    PyObject *put);

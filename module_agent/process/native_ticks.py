@@ -6,7 +6,7 @@ until the next periodic check is due. Everything else goes to `BoardLockstepLoop
 
 1. Any other item returns to the front of the queue, uncounted.
 2. A tick that still lacks a link frame stays open, and becomes the pending tick.
-3. A timing report stays due if it needs several frames, or if the plant does not record.
+3. A timing report stays due if the plant does not record.
 """
 
 import os

@@ -258,6 +258,25 @@ def test_ticks_that_are_far_apart_are_reported_in_separate_frames() -> None:
     assert len(decode(Timing, knee.expected_reports[0]).ticks) == 1
 
 
+@pytest.mark.parametrize("fitting", range(1, 10))
+def test_c_reports_the_oldest_ticks_that_fit_into_a_frame(fitting: int) -> None:
+    knee = ScriptedBoard("paper", 1, in_c=True)
+    script = [TickInput(inputs, []) for inputs in recorded_input("paper")[1]]
+    with patch.object(knee.loop, "end"):
+        knee.run(script[:fitting])
+    for age, stamps in enumerate(reversed(knee.loop.timing.ticks)):
+        stamps[:] = [SPAN_NS_MAX - 1000 * age] * len(stamps)
+    with (
+        patch.object(knee.loop, "_report_timing") as report_in_python,
+        patch.object(knee.loop, "end"),
+    ):
+        knee.run(script[fitting:])
+    report_in_python.assert_not_called()
+    reports = [payload for key, payload in knee.sent if key == knee.timing_key]
+    assert reports == knee.expected_reports
+    assert len(decode(Timing, reports[0]).ticks) == fitting
+
+
 def test_no_timing_is_sent_or_kept_unless_the_plant_records() -> None:
     knee = ScriptedBoard("paper", 1, in_c=True)
     with patch.object(BoardNetwork, "records", new=False), patch.object(knee.loop, "end"):
