@@ -58,6 +58,8 @@ from protocol.process.suspension import RunningClock
 Result = TypeVar("Result")
 _NUMBER = struct.Struct("<I")
 BATCH_ITEMS, BATCHES_AHEAD_MAX = 1, 16
+BYTES_AHEAD_MAX = 20 << 20
+"""Limits the unsent batches further if they are large, as the messages of many boards are."""
 MARSHAL_VERSION = 2
 """Later versions look for repeated objects, which is slow for many small ones."""
 TASKS_MAX = 4096
@@ -192,8 +194,10 @@ def _stream(work: Callable[[], Iterator[Any]], connection: "Connection[Any, Any]
         batch = [None]
         while batch:
             batch = list(islice(items, BATCH_ITEMS))
-            sent.append(sender.submit(connection.send_bytes, marshal.dumps(batch, MARSHAL_VERSION)))
-            if len(sent) > BATCHES_AHEAD_MAX or sent[0].done():
+            encoded = marshal.dumps(batch, MARSHAL_VERSION)
+            sent.append(sender.submit(connection.send_bytes, encoded))
+            ahead_max = min(BATCHES_AHEAD_MAX, BYTES_AHEAD_MAX // len(encoded))
+            while sent and (len(sent) > ahead_max or sent[0].done()):
                 sent.popleft().result()
 
 

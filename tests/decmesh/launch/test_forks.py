@@ -101,6 +101,29 @@ def test_prefetching_fork_exits_with_its_parent() -> None:
     assert subprocess.run(command, capture_output=True, check=False, timeout=120).returncode == 7
 
 
+LARGE_ITEMS_SCRIPT = """
+import mmap, time
+from decmesh.launch.forks import BYTES_AHEAD_MAX, prefetch_in_fork
+
+def work():
+    for _ in range(8):
+        computed[0] += 1
+        yield bytes(BYTES_AHEAD_MAX // 4)
+
+computed = mmap.mmap(-1, 1)
+with prefetch_in_fork(work, 2) as items:
+    time.sleep(0.3)
+    print(computed[0], sum(1 for _ in items))
+"""
+
+
+def test_fewer_large_items_are_prefetched() -> None:
+    command = [sys.executable, "-c", LARGE_ITEMS_SCRIPT]
+    ahead, received = map(int, subprocess.check_output(command, timeout=120).split())
+    assert ahead <= 4
+    assert received == 8
+
+
 IDLE_SCRIPT = """
 import json, os, signal, sys
 from decmesh.launch.forks import run_when_idle
