@@ -60,11 +60,28 @@ _DIRECT_DECODERS = (
     _direct_decoder(TorqueFrame._fields.index("silent") + 1, Literal[1]),
 )
 """For a built-in board, and for a step board with and without user frames."""
+# The decoder skips the fields after those that a struct declares.
+_Receipt = msgspec.defstruct("Receipt", LinkUse._fields[:1], array_like=True, gc=False)
+_UpToReceipts = msgspec.defstruct(
+    "UpToReceipts",
+    [*TorqueFrame._fields[:RECEIPTS], ("links", GenericAlias(list, _Receipt))],
+    array_like=True,
+    gc=False,
+)
+_decode_receipts = msgspec.msgpack.Decoder(GenericAlias(tuple, (int, int, _UpToReceipts))).decode
 
 
 def unchecked_fields(payloads: Iterable[bytes]) -> list[list[Any]]:
     """Return the fields of frames of any kind that are known to be valid and not compact."""
     return [fields for _version, _kind, fields in map(_unpack, bodies(payloads))]
+
+
+def unchecked_masks(payloads: Iterable[bytes]) -> list[list[int] | None]:
+    """Return each receipt's `heard_mask` in valid torque frames; None for an empty frame."""
+    return [
+        [receipt.heard_mask for receipt in _decode_receipts(body)[-1].links] if body else None
+        for body in bodies(payloads)
+    ]
 
 
 def sent_fields(payload: bytes) -> SentFields | None:

@@ -11,6 +11,7 @@ from decmesh.api.run import load
 from decmesh.failure import FailedError
 from decmesh.recording import chunk, export, source
 from decmesh.recording.mcap import container, writer
+from decmesh.recording.mcap.reader import read_batches
 from decmesh.recording.reading import read_recording
 from decmesh.recording.replay import window
 from decmesh.recording.table_files import write_tables
@@ -30,6 +31,7 @@ RUNS = {
 def shrink(monkeypatch):
     """Make a short run behave like a long one."""
     monkeypatch.setattr(chunk, "FRAMES_PER_CHUNK", 21)
+    monkeypatch.setattr(chunk, "ENLARGEMENT_MAX", 1)
     monkeypatch.setattr(writer, "CHUNK_BYTES", 50_000)
     monkeypatch.setattr(columns, "RESIDENT_BYTES_MAX", 256)
     monkeypatch.setattr(columns, "BLOCK_ROWS", 37)
@@ -140,3 +142,16 @@ def test_a_failed_export_leaves_no_file(ending, tmp_path):
     with pytest.raises(OSError, match="No space"):
         write_tables({"ticks": blocks()}, tmp_path, ending)
     assert list(tmp_path.iterdir()) == []
+
+
+def test_enlarged_chunks_keep_the_messages_of_each_topic_in_order(tmp_path, monkeypatch):
+    shrink(monkeypatch)
+    recorded, lengths, files = RUNS["storm"](), [], []
+    for factor in (1, 4):
+        monkeypatch.setattr(chunk, "ENLARGEMENT_MAX", factor)
+        lengths.append(len(next(chunk.chunked([recorded])).records.ticks))
+        write_mcap(recorded, path := tmp_path / f"{factor}.mcap")
+        stored = [message for _, batch in read_batches(path, whole=False) for message in batch]
+        files.append(sorted(stored, key=lambda message: message[0]))
+    assert lengths[1] == 4 * lengths[0]
+    assert files[0] == files[1] != []

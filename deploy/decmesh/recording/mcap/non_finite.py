@@ -17,6 +17,8 @@ import msgspec
 Schema = dict[str, Any]
 FieldPath = tuple[str | int, ...]
 """The names that lead to a number, or those that lead to an array followed by its length."""
+SEARCHED_AT_ONCE = 128
+"""Messages that are joined for one search. So few stay in the processor's cache."""
 _SPELLINGS = "NaN|Infinity|-Infinity"
 _TEXT = {"type": "string", "pattern": f"^({_SPELLINGS})$"}
 _find = re.compile(rf'"(?:{_SPELLINGS})"'.encode()).search
@@ -24,10 +26,13 @@ _find = re.compile(rf'"(?:{_SPELLINGS})"'.encode()).search
 
 def non_finite_rows(messages: Sequence[bytes]) -> list[int]:
     """Return the positions of the messages that may have a non-finite number."""
-    text = b"".join(messages)
-    if b"N" not in text and b"I" not in text:  # Capitals are rare, and one byte is found fastest.
-        return []
-    return [row for row, message in enumerate(messages) if _find(message)]
+    rows: list[int] = []
+    for first in range(0, len(messages), SEARCHED_AT_ONCE):
+        batch = messages[first : first + SEARCHED_AT_ONCE]
+        text = b"".join(batch)
+        if b"N" in text or b"I" in text:  # Capitals are rare, and one byte is found fastest.
+            rows += [row for row, message in enumerate(batch, first) if _find(message)]
+    return rows
 
 
 def non_finite_fields(schema: Schema, message: bytes) -> tuple[FieldPath, ...]:
