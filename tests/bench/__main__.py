@@ -15,6 +15,7 @@ from rich.console import Console
 
 from tests.bench import (
     callbacks,
+    chains,
     commands,
     decmesh_job,
     emulator,
@@ -61,6 +62,7 @@ GROUPS = {
     "systems": same_job.group,
     "decmesh": decmesh_job.group,
     "lockstep": lockstep_goals.group,
+    "chains": chains.group,
     "twin": twin.group,
     "ticks": ticks.group,
     "ring": spare_links.group,
@@ -99,6 +101,7 @@ GROUPS = {
     "knobs-bare": turning.bare_zenoh_group,
 }
 ON_REQUEST = {
+    "chains",
     "recorded",
     "own-code",
     "signals",

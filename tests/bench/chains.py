@@ -1,0 +1,36 @@
+"""Recorded chains in separate processes, through `decmesh run`, against bare Zenoh."""
+
+import json
+from functools import partial
+
+from decmesh.bodies.chain_file import chain_text, scaled_chain
+from tests.bench.commands import EXECUTABLE, Checkout
+from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
+from tests.bench.systems import ZENOH_TUNED, run_job
+
+BOARDS = (8, 20, 30)
+GOAL = 0.80
+
+
+def group(settings: Settings) -> Group:
+    """Return each chain beside the reference workload with as many boards."""
+    bare_job = partial(run_job, ZENOH_TUNED, warm_up=settings.warm_up, ticks=settings.ticks)
+    contenders, ratios = [], []
+    for boards in BOARDS:
+        chain, bare = f"chain of {boards}", f"bare Zenoh, pinned, {boards} boards"
+        contenders += [
+            Contender(chain, partial(_recorded_chain, boards, settings.ticks)),
+            Contender(bare, partial(bare_job, boards=boards)),
+        ]
+        label = f"{chain}, of bare Zenoh (goal: {GOAL:.2f})"
+        ratios.append(Ratio(label, chain, bare, "ticks_per_s"))
+    return Group("chains", "recorded chains, a process per board, ticks/s", contenders, ratios)
+
+
+def _recorded_chain(boards: int, ticks: int) -> Figures:
+    checkout = Checkout(EXECUTABLE)
+    tables = scaled_chain(boards, mass_kg=80.0, height_m=1.8, parts="ideal")
+    (checkout.folder / "chain.toml").write_text(chain_text(tables))
+    checkout.timed(f"run chain.toml --duration {ticks}ms")
+    summary = json.loads((checkout.folder / "run" / "summary.json").read_bytes())
+    return {"ticks_per_s": summary["ticks_per_s"]}
