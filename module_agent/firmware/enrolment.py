@@ -6,6 +6,8 @@
    reopen its session; the plant accepts a new session.
 3. If the plant's liveliness token is visible, the plant is only slow and there is no timeout. It
    may just have admitted this board, and would consider it dead if the session closed.
+4. One plant answers all boards, often on the cores on which the last ones are still starting. The
+   boards of a large robot therefore repeat their requests less often, and wait longer for a reply.
 
 This module reads no clock. The caller supplies the time.
 """
@@ -28,6 +30,10 @@ HANDSHAKE_ROUND_TRIPS = 8
 """Added to the timeout: TCP, TLS, Zenoh's handshake and the first reply take six."""
 PAUSE_S = 1.0
 """A longer gap between requests restarts the timeout: the process was busy or suspended."""
+PROMPT_BOARDS_MAX = 12
+"""Each further such number of boards adds `SPACING_S` and `REPLY_TIMEOUT_S` (rule 4)."""
+SPACING_S, SPACING_S_MAX = 0.1, 0.7
+"""The least time between repeated requests. It stays below `PAUSE_S`, so that they can time out."""
 
 
 class FinishedError(Exception):
@@ -57,13 +63,19 @@ class EnrolmentClient:
         """Round-trip time to the plant; 0 if unknown."""
         self._unanswered_since_s: float | None = None
         self._last_request_s = 0.0
-        self._handshake_s = handshake_s
+        crowding = max(0.0, config.boards / PROMPT_BOARDS_MAX - 1.0)
+        self._spacing_s = min(SPACING_S * crowding, SPACING_S_MAX)
+        self._allowance_s = handshake_s + REPLY_TIMEOUT_S * crowding
         self._timeout_s = REPLY_TIMEOUT_S
+
+    def may_repeat(self, now_s: float) -> bool:
+        """Return whether a request may be sent although the board's state has not changed."""
+        return now_s - self._last_request_s >= self._spacing_s
 
     def request(self, incarnation: int, *, boot: int, links_up: list[bool], now_s: float) -> bytes:
         """Return an encoded request. Raises `EnrolmentTimeoutError` after the reply timeout."""
         paused, self._last_request_s = now_s - self._last_request_s > PAUSE_S, now_s
-        timeout_s = self._timeout_s + self._handshake_s + HANDSHAKE_ROUND_TRIPS * self.round_trip_s
+        timeout_s = self._timeout_s + self._allowance_s + HANDSHAKE_ROUND_TRIPS * self.round_trip_s
         if self._unanswered_since_s is None or paused or self.sees_plant:
             self._unanswered_since_s = now_s
         elif now_s - self._unanswered_since_s > timeout_s:

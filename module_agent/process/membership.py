@@ -19,6 +19,7 @@ from module_agent.process.network import END, MATCHING, REPLY, UNPLUG, BoardNetw
 from protocol.process.addresses import DialError, Reach, dial_error, reach
 from protocol.process.credentials import handshake_problem, likely_cause
 from protocol.process.exit_codes import ExitCode
+from protocol.process.start_hints import AWAITS_BOARDS, AWAITS_PLANT
 from protocol.robot.states import State, entered
 from protocol.wire import keys
 from protocol.wire.datagrams import HANDSHAKE_MS
@@ -29,7 +30,7 @@ from protocol.wire.rejections import Rejection
 from protocol.wire.wiring import Rig
 
 REQUEST_INTERVAL_S = 0.1
-"""Interval between the enrolment requests of a board that has not started ticking."""
+"""Shortest interval between the enrolment requests of a board that has not started ticking."""
 REPLY_WITHIN_S = 5.0
 """Zenoh discards a later reply, so this must exceed the round-trip time."""
 PLANT_BACK_WITHIN_S = 5.0
@@ -207,7 +208,7 @@ class Membership:
 
     def on_idle(self) -> None:
         """Repeat the enrolment request if necessary, and log the reason for a long wait."""
-        if not self.ticking:
+        if not self.ticking and self.enrolment.may_repeat(time.monotonic()):
             self.request_enrolment()
         now_s = time.monotonic()
         if self.board is None and now_s > self._plant_deadline_s:
@@ -218,7 +219,7 @@ class Membership:
         if self.problem is not None:
             raise FinishedError(ExitCode.NO_NETWORK, self.problem)
         if self.board is None and self._plant_deadline_s == math.inf:
-            line = f"waiting for the plant of rig {self.rig.name!r} at {self.rig.endpoint(0)}"
+            line = f"{AWAITS_PLANT} {self.rig.name!r} at {self.rig.endpoint(0)}"
             line += " (over UDP on that port)" if self.rig.datagram else ""
             self.log(line if self.enrolment.sees_plant else line + self._plant_obstacle())
         elif self.board is not None and not self.ticking and not self.unplugged:
@@ -227,10 +228,12 @@ class Membership:
             down = self.network.links_down()
             needed = [joint for joint in down if joints[joint] not in config.sockets]
             others = ", ".join(self._with_dial_error(joint, joints[joint]) for joint in needed)
-            self.log(f"enrolled; waiting for {others or 'the other boards'}")
+            self.log(f"{AWAITS_BOARDS} {others or 'the other boards'}")
 
     def _plant_obstacle(self) -> str:
         error, cause = self.dial_error(0), likely_cause(self.rig.security)
+        if error is None and not self.by_hand:  # A launcher gives both the same credentials.
+            return "; its port is open, but it does not reply"
         if error is None:
             return "" if cause is None else f"; its port is open, so unless it is stopped, {cause}"
         return f": {error.text}; {cause}" if cause and error.in_handshake else f": {error.text}"

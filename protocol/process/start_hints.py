@@ -4,6 +4,8 @@ import os
 
 BOARD_COMMAND = "DECMESH_BOARD_COMMAND"
 """Environment variable of a deployed plant; `{joint}` in its value stands for the joint."""
+AWAITS_PLANT, AWAITS_BOARDS = "waiting for the plant of rig", "enrolled; waiting for"
+"""The beginnings of a board's reports of a wait, by which a launcher recognises them."""
 JSON_PROGRAM_HINT = (
     "a board's command must speak the wire protocol, and a JSON program needs"
     ' controller = "program:Program" with params.command instead'

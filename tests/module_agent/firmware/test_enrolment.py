@@ -96,3 +96,13 @@ def test_rejection_ends_the_board_with_its_exit_code() -> None:
     with pytest.raises(FinishedError, match="refused: taken") as finished:
         knee().handle_reply(reply(EnrolmentVerdict.JOINT_TAKEN, "taken"))
     assert finished.value.code == rejection_code(EnrolmentVerdict.JOINT_TAKEN)
+
+
+@pytest.mark.parametrize(("boards", "spacing_s", "timeout_s"), [(12, 0.0, 2.0), (30, 0.15, 5.0)])
+def test_a_large_robot_repeats_requests_less_often_and_waits_longer(boards, spacing_s, timeout_s):
+    scenario = load("chain", [f"body.modules={boards - 1}"])  # It also has a socket.
+    client = EnrolmentClient(board_config(scenario, scenario.joints[1]), rig="robot")
+    send_request(client, 10.0)
+    assert not client.may_repeat(9.99 + spacing_s)
+    assert client.may_repeat(10.01 + spacing_s)
+    assert time_to_timeout_s(client, 10.0) == timeout_s + EVERY_S
