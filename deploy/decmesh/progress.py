@@ -117,10 +117,12 @@ def progress(
     note: str = "left; Ctrl-C keeps finished results",
     *,
     threaded: bool = True,
+    status: str = "",
 ) -> Iterator[WorkCount]:
     """Show a bar with the remaining time. Yield its work, which a call advances by an amount.
 
     Unless `threaded`, the bar is redrawn only when it advances, so that the process can fork.
+    `status` is the first value of `WorkCount.status`.
     """
     if _in_notebook():
         with _notebook_bar(label, total) as advance:
@@ -138,6 +140,7 @@ def progress(
     )
     with _displayed(*columns, threaded=threaded) as bar:
         work = WorkCount(total) if threaded else WorkCount(total, bar.refresh)
+        work.status = status
         bar.add_task(one_line(label), total=total, note=note, work=work)
         with closing(work):
             work.is_polled = threaded
@@ -197,10 +200,13 @@ class _Display(Progress):
     """A progress display that leaves room for the echo of Ctrl-C."""
 
     def get_renderable(self) -> RenderableType:
+        width = max(1, err.width - ECHO_COLUMNS)
         for task in self.tasks:
             if work := task.fields.get("work"):
+                if status := work.status:
+                    return Constrain(Text(status, no_wrap=True, overflow="ellipsis"), width)
                 task.total, task.completed = work.total, work.done
-        return Constrain(super().get_renderable(), max(1, err.width - ECHO_COLUMNS))
+        return Constrain(super().get_renderable(), width)
 
 
 class _TimeLeftColumn(ProgressColumn):
@@ -208,9 +214,10 @@ class _TimeLeftColumn(ProgressColumn):
 
     def __init__(self) -> None:
         super().__init__()
-        self._time_left = TimeLeft(monotonic())
+        self._time_left: TimeLeft | None = None
 
     def render(self, task: Task) -> Text:
+        self._time_left = self._time_left or TimeLeft(monotonic())  # A status may have preceded it.
         left_s = self._time_left.estimate_s(monotonic(), task.completed, task.total or 0.0)
         text = "-:--:--" if left_s is None else str(timedelta(seconds=round(min(left_s, 1e9))))
         return Text(text, style="progress.remaining")

@@ -104,6 +104,8 @@ class WorkCount:
         self._file: IO[bytes] | None = None
         self.is_polled = False
         """Whether a display reads `done` by itself. Only then do runs get meters."""
+        self.status = ""
+        """A line that a terminal shows instead of the bar, while the work cannot begin."""
 
     def __call__(self, amount: float) -> None:
         """Add finished work."""

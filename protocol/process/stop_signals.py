@@ -27,6 +27,7 @@ REPEAT_AFTER_S = 0.01
 """Delay before a swallowed stop request is repeated."""
 START_TIMEOUT_S = 5.0
 """Timeout for opening a session and making all declarations, which takes about 0.1 s."""
+RESTARTING = "timed out while joining the network; restarting"
 
 
 def _working_folder() -> Path:
@@ -172,7 +173,7 @@ def restarted_when_stuck(timeout_s: float = START_TIMEOUT_S) -> Iterator[None]:
     def restart() -> None:
         with suppress(OSError):
             os.chdir(_START_FOLDER)  # A controller may have changed the working folder.
-        print("timed out while joining the network; restarting", file=sys.stderr, flush=True)
+        print(RESTARTING, file=sys.stderr, flush=True)
         os.execv(sys.executable, sys.orig_argv)  # noqa: S606 - re-executes this program
 
     watchdog = threading.Timer(timeout_s, restart)

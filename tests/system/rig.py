@@ -86,7 +86,8 @@ def output_of(process: Process) -> str:
 
 def is_progress(line: str) -> bool:
     """Return whether a line of standard error names processes or a wait for them."""
-    return line.startswith("started ") or "waiting for" in line or " waits for " in line
+    waits = "waiting for", " waits for ", "boards have enrolled"
+    return line.startswith("started ") or any(wait in line for wait in waits)
 
 
 def has_started(plant: Process) -> bool:

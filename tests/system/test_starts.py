@@ -2,12 +2,16 @@
 
 import json
 import os
+import re
 import socket
 from concurrent.futures import ThreadPoolExecutor
 
+import psutil
 import pytest
 
+from decmesh.launch.processes import LaunchWatch, Processes
 from protocol.process.exit_codes import ExitCode
+from protocol.process.stop_signals import StoppedError, signals_deferred
 from tests.commands import decmesh
 from tests.system.rig import TIMEOUT_S, eventually, output_of
 
@@ -90,3 +94,30 @@ def test_an_unknown_joint_gets_the_list_and_a_stopped_start_frees_the_folder(
     plant.terminate()
     assert plant.wait(TIMEOUT_S) == ExitCode.STOPPED
     assert [path.name for path in out.iterdir()] == ["notes.txt"]
+
+
+def test_a_stop_between_two_starts_leaves_no_process(make_rig, tmp_path, monkeypatch):
+    pids, lines = [], []
+
+    def stop_at_third(pid, *_):
+        pids.append(pid)
+        if len(pids) == 3:
+            signals_deferred.stop()
+
+    monkeypatch.setattr("decmesh.launch.processes.pin_to_core", stop_at_third)
+    launcher = Processes(make_rig().scenario, tmp_path, LaunchWatch(print, lines.append))
+    with pytest.raises(StoppedError), launcher:
+        pass
+    assert len(pids) == 3
+    assert not launcher.children.by_name
+    eventually(lambda: not any(map(psutil.pid_exists, pids)))
+
+
+def test_the_printed_speed_excludes_plugging_and_the_stored_one_includes_it(tmp_path):
+    events = '[{at_s=0.005, do="unplug", joint="hip"}, {at_s=0.01, do="plug", joint="hip"}]'
+    result = decmesh("run", "paper", SHORT, f"--set=event={events}", "--out", tmp_path / "out")
+    printed = re.search(r"([\d,]+) ticks/s excluding plugging", result.stdout)
+    summary = json.loads((tmp_path / "out/summary.json").read_text())
+    assert summary["ticks_per_s"] == pytest.approx(summary["ticks"] / summary["wall_s"])
+    assert int(printed[1].replace(",", "")) >= round(summary["ticks_per_s"])
+    assert decmesh("replay", tmp_path / "out").returncode == ExitCode.OK

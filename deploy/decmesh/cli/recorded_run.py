@@ -1,6 +1,7 @@
 """One run of a command, from its launch to its `summary.json` and `run.mcap`."""
 
 import sys
+import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
@@ -11,6 +12,7 @@ from decmesh.cli.options.latest_run import remember_run
 from decmesh.cli.options.strict import GateOptions
 from decmesh.cli.recover_hint import recover_hint
 from decmesh.cli.terminal import log
+from decmesh.cli.twin_hint import TwinHint
 from decmesh.failure import FailedError
 from decmesh.launch.allocator import retain_freed_memory
 from decmesh.launch.cable_loss import CableLoss
@@ -21,8 +23,9 @@ from decmesh.launch.folders import release_claims
 from decmesh.launch.processes import SCENARIO, SPOOL, LaunchWatch, RunFailedError
 from decmesh.launch.run import ANYWHERE, SUMMARY, Placement
 from decmesh.launch.run import run as run_scenario
-from decmesh.progress import abandon_display, progress, tick_progress
+from decmesh.progress import TickBar, abandon_display, err, progress, tick_progress
 from decmesh.upgrade.leg_rules import store_leg_rules
+from decmesh.work_count import WorkCount
 from plant_server.session.record import FELL
 from plant_server.session.termination import RUN_ENDS
 from protocol.process.exit_codes import ExitCode
@@ -46,7 +49,9 @@ COMMAND_ERRORS: dict[int, str] = {
     ExitCode.NO_OUTPUT: "not all results could be written",
     ExitCode.STOPPED: "the command was stopped",
 }
-SLOW_TO_SAVE_TICKS = 10_000
+SLOW_TO_SAVE_BOARD_TICKS = 30_000
+PRELOAD_BOARDS_MAX = 12
+"""More starting boards leave no core idle, and an import would block the count and Ctrl-C."""
 
 
 class StopCommandError(StoppedError):
@@ -105,8 +110,13 @@ def run_and_record(
     _print_size_notes(scenario, folder, twin=twin)
     stop_on_signals()
     stop_type: type[StoppedError] = StopCommandError
+    starts_boards = not (twin or by_hand)
+    is_plain = starts_boards and not (namespaces or plant_options or gdb)
+    status = "starting the boards" if starts_boards else ""
     with cleared_if_start_fails(scenario, folder):
-        with tick_progress(label, scenario) as bar:
+        with progress(label, scenario.run.ticks, "left", status=status) as work:
+            bar = TickBar(work)
+            watch = _watch(scenario, work, bar, starts_boards=starts_boards, is_plain=is_plain)
             try:
                 code = run_scenario(
                     scenario,
@@ -115,7 +125,7 @@ def run_and_record(
                     by_hand=by_hand,
                     namespaces=namespaces,
                     cable_losses=cable_losses,
-                    watch=LaunchWatch(bar, log, _preload_analysis),
+                    watch=watch,
                     plant_options=plant_options,
                     gdb=gdb,
                     placement=placement,
@@ -124,7 +134,7 @@ def run_and_record(
             except StoppedError:
                 code, stop_type = ExitCode.STOPPED, StoppedError
                 _abandon_on_signal(folder)
-        if code == ExitCode.STOPPED and bar.tick >= SLOW_TO_SAVE_TICKS:
+        if code == ExitCode.STOPPED and bar.tick * len(scenario.joints) >= SLOW_TO_SAVE_BOARD_TICKS:
             log("stopping; saving the run so far (press Ctrl-C to skip this)")
         on_summary = None if code == ExitCode.STOPPED else on_summary
         finished, files = _write_results(scenario, folder, bar.tick, gate, on_summary)
@@ -134,6 +144,27 @@ def run_and_record(
             stop = stop_type() if files else StoppedError()
             return RunOutcome(code, finished, files, stop).with_code(code)
         return _outcome(code, finished, files, twin=twin)._replace(launched=scenario)
+
+
+def _watch(
+    scenario: Scenario, work: WorkCount, bar: TickBar, *, starts_boards: bool, is_plain: bool
+) -> LaunchWatch:
+    """Connect a launch to the display. It `is_plain` if none of its options needs processes."""
+    hint = TwinHint(scenario, log)
+
+    def on_tick(tick: int) -> None:
+        bar(tick)
+        if is_plain and err.is_terminal:
+            hint.observe(tick, time.monotonic())
+
+    def on_start() -> None:
+        if not starts_boards or len(scenario.built_in) <= PRELOAD_BOARDS_MAX:
+            _preload_analysis()
+
+    def on_status(line: str) -> None:
+        work.status = line
+
+    return LaunchWatch(on_tick, log, on_start, on_status=on_status if err.is_terminal else None)
 
 
 def _outcome(

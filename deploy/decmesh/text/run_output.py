@@ -13,12 +13,14 @@ from decmesh.metrics.results import FinishedRun
 from decmesh.text.overview import COLOURS, labelled_grid, overview
 from decmesh.text.realtime_table import realtime_table
 from decmesh.text.table_ii import report
+from plant_server.spool.facts import PLUG_WAIT_S
 
 
 def run_output(run: FinishedRun, title: str = "Result", *, verbose: bool = False) -> Group:
     """Render the result of a run, followed by its timing table in realtime mode."""
+    plug_wait_s = run.recording.facts.get(PLUG_WAIT_S, 0.0)
     result, timing = (
-        overview(run.summary, run.trajectory, title, verbose=verbose),
+        overview(run.summary, run.trajectory, title, verbose=verbose, plug_wait_s=plug_wait_s),
         run.summary["realtime"],
     )
     return Group(result) if timing is None else Group(result, "", realtime_table(timing))

@@ -18,7 +18,8 @@ from decmesh.text.consensus_rows import (
     lower_bound_text,
     percentile_text,
 )
-from decmesh.text.overview import MODES
+from decmesh.text.overview import MODES, tick_rate_text
+from plant_server.spool.facts import PLUG_WAIT_S
 from protocol.counts import counted
 
 DIGITS = 12
@@ -56,7 +57,10 @@ def _follow_up(run: ReportedRun) -> str:
 
 def _speed(run: ReportedRun) -> str:
     per_s, wall_s = run.analysis.ticks_per_s, run.recording.trajectory.wall_s
-    return NONE if per_s is None or run.is_excerpt else f"{wall_s:.1f} s, {per_s:,.0f} ticks/s"
+    if per_s is None or run.is_excerpt:
+        return NONE
+    plug_wait_s = run.recording.facts.get(PLUG_WAIT_S, 0.0)
+    return f"{wall_s:.1f} s, {tick_rate_text(per_s, wall_s, plug_wait_s)}"
 
 
 def _chatter(run: ReportedRun) -> str:
