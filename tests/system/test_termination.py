@@ -152,7 +152,7 @@ import contextlib, signal
 from decmesh import __main__, progress
 
 @contextlib.contextmanager
-def interrupted(*_):
+def interrupted(*_, **_options):
     yield lambda _done: None
     signal.raise_signal(signal.SIGINT)
 
