@@ -6,11 +6,13 @@ core, where its caches are often cold. Pinning keeps each process on one core.
 
 import os
 from contextlib import suppress
+from itertools import cycle, islice
 from math import ceil
 
 from protocol.process.cpu_times import cpu_quota
 
 MEGABYTE = 1_000_000
+FEW_ROLES_PER_CORE = 4
 
 
 def cores() -> int:
@@ -43,7 +45,8 @@ def pin_to_core(pid: int, role: int, roles: int) -> None:
 
     The plant is role 0, and the boards follow from the ground up. The plant has the most work, and
     in this order it is the last to share its core, with a board whose observation it sends late. A
-    woken board preempts the plant, which would delay the observations of the others.
+    woken board preempts the plant, which would delay the observations of the others. With many
+    roles per core, the plant's core therefore gets its whole share from the last boards.
 
     Does nothing if every role can have its own core, if there is only one core, or if the system
     does not support pinning.
@@ -52,7 +55,15 @@ def pin_to_core(pid: int, role: int, roles: int) -> None:
     if 1 < len(allowed) < roles:
         # The process has exited or may not be pinned, so it runs on any core.
         with suppress(OSError):
-            os.sched_setaffinity(pid, [(allowed + allowed[::-1])[role % (2 * len(allowed))]])
+            os.sched_setaffinity(pid, [_core_of(role, roles, allowed)])
+
+
+def _core_of(role: int, roles: int, allowed: list[int]) -> int:
+    turns = allowed + allowed[::-1]
+    if roles <= FEW_ROLES_PER_CORE * len(allowed):
+        return turns[role % len(turns)]
+    plant_core, *board_cores = islice(cycle(turns), roles)
+    return [plant_core, *sorted(board_cores, key=lambda core: core == plant_core)][role]
 
 
 def _allowed_cores() -> list[int]:

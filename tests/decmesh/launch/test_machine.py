@@ -25,6 +25,20 @@ def test_cores_are_assigned_in_ascending_then_descending_order(sleeper: int) -> 
         assert os.sched_getaffinity(sleeper) == {core}
 
 
+@pytest.mark.parametrize(
+    ("allowed", "expected"), [({0, 1}, "0110"), ({0, 1}, "011110000"), ({2, 3, 5}, "2355335532222")]
+)
+def test_the_plant_shares_its_core_with_the_last_boards(
+    allowed: set[int], expected: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pinned: list[int] = []
+    monkeypatch.setattr(os, "sched_getaffinity", lambda _pid: allowed)
+    monkeypatch.setattr(os, "sched_setaffinity", lambda _pid, cores: pinned.extend(cores))
+    for role in range(len(expected)):
+        pin_to_core(0, role, len(expected))
+    assert "".join(map(str, pinned)) == expected
+
+
 def test_processes_are_not_pinned_if_each_can_have_a_core(sleeper: int) -> None:
     all_cores = os.sched_getaffinity(0)
     pin_to_core(sleeper, 0, len(all_cores))
