@@ -46,6 +46,7 @@ class StartProgress:
         """Each board's latest report of a wait."""
         self._advanced_s = 0.0
         self._has_plant = self._is_count_logged = self._is_stall_logged = False
+        self._is_count_open = False
 
     def holds_back(self, joint: str, line: str) -> bool:
         """Keep a board's line if it only reports a wait; return whether it does."""
@@ -62,6 +63,9 @@ class StartProgress:
         self._has_plant, self._is_stall_logged = True, False
         if self._show is not None and not (absent or unlinked):
             self._show("")
+        elif self._is_count_open and not absent:  # Otherwise a log would end with a partial count.
+            self._is_count_open = False
+            self._log(f"all {self._boards} boards have enrolled")
 
     def report(self, now_s: float) -> None:
         """Show the count, and explain each stall once."""
@@ -72,7 +76,7 @@ class StartProgress:
         if self._show is not None:
             self._show(count)
         elif enrolled and now_s > SLOW_AFTER_S and not self._is_count_logged:
-            self._is_count_logged = True
+            self._is_count_logged, self._is_count_open = True, bool(self._absent)
             self._log(count)
         limit_s = STALL_AFTER_S + STALL_PER_BOARD_S * self._boards
         if now_s - self._advanced_s > limit_s and not self._is_stall_logged:

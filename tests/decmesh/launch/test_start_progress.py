@@ -25,7 +25,8 @@ def test_a_slow_start_gives_one_line(has_display):
         progress.report(10.0 * enrolled + 9.0)
     progress.report(1e6)
     counts = [f"{enrolled} of 30 boards have enrolled" for enrolled in range(12, 30)]
-    assert (shown, lines) == (([*counts, ""], []) if has_display else ([], counts[:1]))
+    logged = [counts[0], "all 30 boards have enrolled"]
+    assert (shown, lines) == (([*counts, ""], []) if has_display else ([], logged))
 
 
 def test_a_quick_start_is_silent_and_errors_pass():
