@@ -22,7 +22,7 @@ PRELOADED = (
     "decmesh.recording.replay.verification",
     "decmesh.scenario.load", "decmesh.stability.stability", "decmesh.launch.processes",
     "rich.progress", "decmesh.launch.run", "decmesh.launch.control_client",
-    "decmesh.launch.cluster", "decmesh.launch.status", "decmesh.launch.certificates",
+    "decmesh.isolation.cluster", "decmesh.launch.status", "decmesh.launch.certificates",
     "decmesh.stability.advice", "decmesh.sweep.runner", "decmesh.text.overview",
     "matplotlib.backends.backend_agg", "matplotlib.backends.backend_svg",
 )  # fmt: skip

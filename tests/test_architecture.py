@@ -56,6 +56,7 @@ LAYERS = (
     ("hosts", "conformance", "upgrade"),
     ("sweep",),
     ("launch",),
+    ("isolation",),
     ("scenario", "scenarios"),
     ("tabular",),
     ("atomic_file", "children", "extras", "import_log", "progress"),

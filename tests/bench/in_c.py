@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 
-from decmesh.launch.machine import pin_to_core
+from decmesh.isolation.machine import pin_to_core
 from decmesh.launch.programs import board_command
 from decmesh.scenario.load import load
 from tests.bench.children import UnavailableError

@@ -12,7 +12,7 @@ import os
 import sys
 from typing import Any
 
-from decmesh.launch.machine import pin_to_core
+from decmesh.isolation.machine import pin_to_core
 
 
 def apply(options: dict[str, Any], role: int, roles: int) -> None:

@@ -28,7 +28,7 @@ import gains
 runpy.run_module("module_agent", run_name="__main__")
 """
 STUDY = """
-from decmesh.launch.workers import LocalPool
+from decmesh.isolation.workers import LocalPool
 
 with LocalPool(eval, import_main=False) as pool:
     print(pool.run_tasks(["__import__('os').environ.get('PYTHONSAFEPATH')"], repr))

@@ -13,7 +13,8 @@ from decmesh.cli.doctor_checks import Check
 from decmesh.cli.doctor_extensions import boards_in_c
 from decmesh.cli.doctor_rate import realtime_rate
 from decmesh.failure import FailedError
-from decmesh.launch import machine, rigs
+from decmesh.isolation import machine
+from decmesh.launch import rigs
 from decmesh.launch.folders import RUNS
 from decmesh.scenario.load import load
 

@@ -14,7 +14,7 @@ from decmesh.cli.recover_hint import recover_hint
 from decmesh.cli.terminal import log
 from decmesh.cli.twin_hint import TwinHint
 from decmesh.failure import FailedError
-from decmesh.launch.allocator import retain_freed_memory
+from decmesh.isolation.allocator import retain_freed_memory
 from decmesh.launch.cable_loss import CableLoss
 from decmesh.launch.debugging import GdbTarget
 from decmesh.launch.disk_space import expected_size, size_notes, space_warnings

@@ -9,7 +9,7 @@ import typer
 
 from decmesh.cli.options.strict import strict_code
 from decmesh.cli.terminal import log, log_notes
-from decmesh.launch.workers import Result, Work
+from decmesh.isolation.workers import Result, Work
 from decmesh.progress import progress
 from decmesh.scenario.uses import IN_PROCESS_RUN, POSTURE_STUDY
 from decmesh.sweep.journal import Journal, study_folder

@@ -17,8 +17,8 @@ from rich.table import Table
 from decmesh.atomic_file import atomic_new
 from decmesh.cli.terminal import log, out, print_table
 from decmesh.failure import writing
-from decmesh.launch.allocator import retain_freed_memory
-from decmesh.launch.machine import usable_cores
+from decmesh.isolation.allocator import retain_freed_memory
+from decmesh.isolation.machine import usable_cores
 from decmesh.progress import err, progress
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario

@@ -1,1 +1,1 @@
-"""Launch a robot as separate processes or in-process, and allocate its ports and cores."""
+"""Launch a robot as separate processes or in-process, and allocate its ports."""

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from decmesh.launch import exit_with_parent
+from decmesh.isolation import exit_with_parent
 from decmesh.scenario.user_code.programs import fill_placeholders
 from module_agent.firmware.config import board_file
 from protocol.process.credentials import with_credentials

@@ -10,8 +10,8 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from decmesh.launch.forks import prefetch_in_fork
-from decmesh.launch.machine import usable_cores
+from decmesh.isolation.forks import prefetch_in_fork
+from decmesh.isolation.machine import usable_cores
 from decmesh.launch.processes import SPOOL
 from decmesh.launch.run import SUMMARY
 from decmesh.metrics.analysis import RunAnalysis

@@ -11,8 +11,8 @@ from typing import Any
 from matplotlib import style
 from matplotlib.figure import Figure as Drawing
 
-from decmesh.launch.forks import map_in_forks
-from decmesh.launch.machine import usable_cores
+from decmesh.isolation.forks import map_in_forks
+from decmesh.isolation.machine import usable_cores
 from decmesh.plots.figures import STYLE, encode_figure
 from decmesh.report.page import Figure, Image
 from decmesh.report.runs import ReportedRun

@@ -5,8 +5,8 @@ from pathlib import Path
 from matplotlib.figure import Figure
 
 from decmesh.atomic_file import atomic_file
-from decmesh.launch.forks import map_in_forks
-from decmesh.launch.machine import usable_cores
+from decmesh.isolation.forks import map_in_forks
+from decmesh.isolation.machine import usable_cores
 from decmesh.plots.figures import encode_figure, fix_layout
 
 EXTENSIONS = ("svg", "png")

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Any, Self
 
 from decmesh.failure import FailedError, writing
+from decmesh.isolation.machine_errors import is_stored_error
 from decmesh.launch.folders import CLAIM, new_folder
-from decmesh.launch.machine_errors import is_stored_error
 from protocol.checked_sources import digest_id
 from protocol.process.exit_codes import ExitCode
 from protocol.process.rig_folder import try_lock

@@ -3,9 +3,9 @@
 from collections.abc import Callable
 
 from decmesh.failure import FailedError
-from decmesh.launch.cluster import ClusterPool
-from decmesh.launch.machine import usable_cores
-from decmesh.launch.workers import LocalPool, Result, Work, WorkerPool
+from decmesh.isolation.cluster import ClusterPool
+from decmesh.isolation.machine import usable_cores
+from decmesh.isolation.workers import LocalPool, Result, Work, WorkerPool
 from protocol.process.exit_codes import ExitCode
 
 WORKERS_MAX = 1024

@@ -10,7 +10,7 @@ from contextlib import ExitStack
 from functools import partial
 from itertools import cycle
 
-from decmesh.launch.forks import prefetch_in_fork
+from decmesh.isolation.forks import prefetch_in_fork
 from decmesh.tuning.cost import Evaluation
 from decmesh.tuning.gains import Values
 

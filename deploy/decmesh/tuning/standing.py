@@ -6,8 +6,8 @@ from typing import NamedTuple, TypeVar
 
 import numpy as np
 
-from decmesh.launch.forks import map_in_forks
-from decmesh.launch.machine_errors import machine_checked
+from decmesh.isolation.forks import map_in_forks
+from decmesh.isolation.machine_errors import machine_checked
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.follow_up import FollowUpPolicy

@@ -6,8 +6,8 @@ from functools import partial
 from math import inf, nextafter
 from typing import Any, NamedTuple
 
+from decmesh.isolation.machine_errors import machine_checked, note_error
 from decmesh.launch.emulation import reject_serial_chips
-from decmesh.launch.machine_errors import machine_checked, note_error
 from decmesh.metrics.injected.fault_free import without_faults
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.stability.parts import Parts, with_parts

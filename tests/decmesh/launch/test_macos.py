@@ -10,8 +10,8 @@ pytestmark = pytest.mark.processes
 
 SCRIPT = """
 import json, os, sys
-from decmesh.launch.forks import call_isolated, map_in_forks, prefetch_in_fork, run_when_idle
-from decmesh.launch.workers import LocalPool
+from decmesh.isolation.forks import call_isolated, map_in_forks, prefetch_in_fork, run_when_idle
+from decmesh.isolation.workers import LocalPool
 
 forks = []
 os.register_at_fork(before=lambda: forks.append(1))

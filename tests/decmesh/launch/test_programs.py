@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from decmesh.launch import exit_with_parent
+from decmesh.isolation import exit_with_parent
 from decmesh.launch.programs import NoProgramError, board_command
 from decmesh.scenario.load import load
 from module_agent.firmware.config import board_file

@@ -5,7 +5,7 @@ import gzip
 import pytest
 
 import decmesh
-from decmesh.launch.workers import LocalPool
+from decmesh.isolation.workers import LocalPool
 from decmesh.scenario.load import load
 from decmesh.scenario.messages.stimulus_notes import stimulus_notes
 from decmesh.scenario.stimulus_file import read_column

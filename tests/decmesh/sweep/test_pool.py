@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from decmesh.failure import FailedError
-from decmesh.launch import machine
+from decmesh.isolation import machine
 from decmesh.sweep.pool import worker_pool
 from protocol.process import cpu_times
 

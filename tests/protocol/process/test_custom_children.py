@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from decmesh.launch.workers import CHILDREN_MAX
+from decmesh.isolation.workers import CHILDREN_MAX
 from tests.decmesh.emulation import needs_linux
 
 pytestmark = pytest.mark.processes
@@ -33,7 +33,7 @@ def start_echo(method):
     near.recv()
 
 def leave(count):
-    from decmesh.launch.forks import call_isolated
+    from decmesh.isolation.forks import call_isolated
     for _ in range(count):
         multiprocessing.get_context("fork").Process(target=time.sleep, args=(900,)).start()
     assert call_isolated(os.getpid, 300) == os.getpid()
@@ -44,7 +44,7 @@ def choose(method):
     return multiprocessing.get_start_method()
 
 def in_worker(work, *tasks):
-    from decmesh.launch.workers import LocalPool
+    from decmesh.isolation.workers import LocalPool
     with LocalPool(work) as pool:
         return [pool.run_tasks([task], id)[0][0] for task in tasks]
 
@@ -89,7 +89,7 @@ def test_children_do_not_pile_up_in_a_worker(tmp_path):
 def test_a_repeat_in_a_fork_gets_its_own_fork_server(tmp_path):
     assert output_of(
         tmp_path,
-        "from decmesh.launch.forks import call_isolated",
+        "from decmesh.isolation.forks import call_isolated",
         "work = lambda: solve('forkserver')",
         "run_main(lambda: BoardModules() and print(work(), call_isolated(work, 300)))",
     ) == ["7", "7"]

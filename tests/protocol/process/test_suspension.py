@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from decmesh.launch import forks
+from decmesh.isolation import forks
 from plant_server.process.process_state import is_suspended
 from protocol.process.suspension import RunningClock
 from protocol.process.timed_stream import TimedStream

@@ -1,6 +1,6 @@
 """A full disk under a file of custom code. Its board fails, but the robot is not to blame."""
 
-from decmesh.launch.machine_errors import CANNOT_WRITE
+from decmesh.isolation.machine_errors import CANNOT_WRITE
 from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.recording.trajectory import Trajectory
 from module_agent.custom.full_disk import FAULT_PREFIX

@@ -10,8 +10,8 @@ from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from operator import attrgetter
 
-from decmesh.launch.forks import prefetch_in_fork
-from decmesh.launch.machine import usable_cores
+from decmesh.isolation.forks import prefetch_in_fork
+from decmesh.isolation.machine import usable_cores
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.mcap import topics
 from decmesh.recording.mcap.messages import Series

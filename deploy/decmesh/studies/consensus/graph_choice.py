@@ -4,7 +4,7 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from decmesh.studies.consensus.arc_file import GraphFileOptions, read_arcs
+from decmesh.studies.consensus.graph_files.arc_file import GraphFileOptions, read_arcs
 from decmesh.studies.consensus.graphs import GRAPHS, Topology
 
 BOARDS_MIN, BOARDS_MAX = 2, 100_000

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from contextlib import closing
 
 from decmesh.failure import FailedError
-from decmesh.launch import machine
+from decmesh.isolation import machine
 from decmesh.progress import err, progress
 from decmesh.studies.consensus import processes
 from decmesh.studies.consensus.case import ConsensusCase

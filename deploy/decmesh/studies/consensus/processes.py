@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 
 from decmesh.children import PIPES, Children
-from decmesh.launch import machine
+from decmesh.isolation import machine
 from decmesh.launch.processes import RunFailedError
 from decmesh.launch.rigs import NoPortsError, claim_ports
 from decmesh.studies.consensus.case import ConsensusCase, Epoch

@@ -14,7 +14,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from decmesh.launch.machine_errors import note_error
+from decmesh.isolation.machine_errors import note_error
 from decmesh.recording.bus_history import IdentifierUse
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.graphs import Topology, arc_table

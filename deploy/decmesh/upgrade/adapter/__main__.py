@@ -13,7 +13,7 @@ from pathlib import Path
 
 import zenoh
 
-from decmesh.launch import exit_with_parent
+from decmesh.isolation import exit_with_parent
 from decmesh.launch.reservations import reserve
 from decmesh.upgrade.adapter.bridge import Bridge
 from decmesh.upgrade.adapter.scenario import check_supported, old_scenario

@@ -9,11 +9,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from decmesh.launch import folder_mirror, real_folder
-from decmesh.launch.forks import call_isolated
-from decmesh.launch.installed_projects import is_installed
-from decmesh.launch.machine_errors import MachineError
-from decmesh.launch.real_folder import in_real_folders, notes_printed_afterwards
+from decmesh.isolation import folder_mirror, real_folder
+from decmesh.isolation.forks import call_isolated
+from decmesh.isolation.installed_projects import is_installed
+from decmesh.isolation.machine_errors import MachineError
+from decmesh.isolation.real_folder import in_real_folders, notes_printed_afterwards
 from decmesh.metrics.judging import repeatability
 from decmesh.metrics.judging.custom_repeat import call_again
 from decmesh.metrics.judging.repeatability import Reproduction

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 import decmesh
-from decmesh.launch.forks import call_isolated
+from decmesh.isolation.forks import call_isolated
 from decmesh.metrics import analysis as analysis_module
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from decmesh.studies.consensus.arc_file import GraphFileOptions
 from decmesh.studies.consensus.graph_choice import split_graphs
+from decmesh.studies.consensus.graph_files.arc_file import GraphFileOptions
 from decmesh.studies.consensus.run import grid
 from decmesh.studies.consensus.theory import theory_applies
 

@@ -6,7 +6,7 @@ import psutil
 import pytest
 
 from decmesh.studies.consensus import request, theory
-from decmesh.studies.consensus.arc_file import INFERRED
+from decmesh.studies.consensus.graph_files.arc_file import INFERRED
 from decmesh.studies.consensus.network import run_batch, split_into_batches
 from decmesh.studies.consensus.variants import Duration, parse_protocols, protocol_name
 from tests.decmesh.studies.consensus.test_comparison import AVERAGE, case, row

@@ -40,7 +40,7 @@ class SerialPool:
         pass
 
     def run_tasks(self, tasks, on_result, _on_lost):
-        """See `decmesh.launch.workers.WorkerPool.run_tasks`."""
+        """See `decmesh.isolation.workers.WorkerPool.run_tasks`."""
         results = [SCENARIO_RUNS.work(task) for task in tasks]
         for result in results:
             on_result(result)

@@ -13,9 +13,9 @@ from unittest.mock import patch
 
 import pytest
 
-from decmesh.launch import machine
-from decmesh.launch.cluster import ClusterPool
-from decmesh.launch.workers import LocalPool
+from decmesh.isolation import machine
+from decmesh.isolation.cluster import ClusterPool
+from decmesh.isolation.workers import LocalPool
 from decmesh.scenario.load import load
 from decmesh.studies.study.design import parse_vary, points
 from decmesh.studies.study.run import SCENARIO_RUNS, Study

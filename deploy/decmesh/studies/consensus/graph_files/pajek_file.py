@@ -13,7 +13,12 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from decmesh.studies.consensus.edge_list import ARCS_MAX, DeclaredGraph, DeclaredLink, EdgeError
+from decmesh.studies.consensus.graph_files.edge_list import (
+    ARCS_MAX,
+    DeclaredGraph,
+    DeclaredLink,
+    EdgeError,
+)
 from decmesh.tabular.number_table import is_number
 from decmesh.tabular.table_rows import TableRow
 

@@ -14,7 +14,7 @@ pytestmark = [
 
 MAP_SCRIPT = """
 import json, os, signal, sys, time
-from decmesh.launch.forks import map_in_forks
+from decmesh.isolation.forks import map_in_forks
 
 def work(number):
     if number in {killed} and os.getpid() != parent:
@@ -69,7 +69,7 @@ def test_tasks_of_a_killed_fork_are_repeated_in_the_parent() -> None:
 
 PREFETCH_SCRIPT = """
 import json, os, signal
-from decmesh.launch.forks import prefetch_in_fork
+from decmesh.isolation.forks import prefetch_in_fork
 
 def work():
     for number in range(20_000):
@@ -103,7 +103,7 @@ def test_prefetching_fork_exits_with_its_parent() -> None:
 
 LARGE_ITEMS_SCRIPT = """
 import mmap, time
-from decmesh.launch.forks import BYTES_AHEAD_MAX, prefetch_in_fork
+from decmesh.isolation.forks import BYTES_AHEAD_MAX, prefetch_in_fork
 
 def work():
     for _ in range(8):
@@ -126,7 +126,7 @@ def test_fewer_large_items_are_prefetched() -> None:
 
 IDLE_SCRIPT = """
 import json, os, signal, sys
-from decmesh.launch.forks import run_when_idle
+from decmesh.isolation.forks import run_when_idle
 
 def items(size):
     print("discarded", flush=True)
@@ -164,7 +164,7 @@ def test_idle_work_returns_its_complete_items_without_waiting_for_the_rest() -> 
 
 NATIVE_THREAD_SCRIPT = """
 import faulthandler, json, os, warnings
-from decmesh.launch.forks import call_isolated
+from decmesh.isolation.forks import call_isolated
 
 faulthandler.dump_traceback_later(900)  # It starts a thread that `threading` does not count.
 with warnings.catch_warnings(record=True, action="always") as caught:

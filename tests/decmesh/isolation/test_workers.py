@@ -12,20 +12,20 @@ from pathlib import Path
 import pytest
 
 from decmesh.failure import FailedError
-from decmesh.launch.machine import cores
-from decmesh.launch.machine_errors import MachineError
-from decmesh.launch.workers import LocalPool
+from decmesh.isolation.machine import cores
+from decmesh.isolation.machine_errors import MachineError
+from decmesh.isolation.workers import LocalPool
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import StoppedError
 from tests.cores import allow_forks
-from tests.decmesh.launch.tasks import crash, die, die_once, has_attribute, square
+from tests.decmesh.isolation.tasks import crash, die, die_once, has_attribute, square
 from tests.system.rig import alive, children_of, eventually
 
 pytestmark = pytest.mark.processes
 
 STOPPABLE = """
 import sys, time
-from decmesh.launch.workers import LocalPool
+from decmesh.isolation.workers import LocalPool
 from protocol.process.stop_signals import stop_on_signals
 
 

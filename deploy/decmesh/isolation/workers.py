@@ -35,11 +35,11 @@ from types import ModuleType
 from typing import Any, Generic, NamedTuple, Protocol, Self, TypeVar
 
 from decmesh.failure import FailedError
-from decmesh.launch import call_watch, machine
-from decmesh.launch.allocator import retain_freed_memory
-from decmesh.launch.call_watch import CallWatch, WorkerEnd
-from decmesh.launch.exit_with_parent import request_kill
-from decmesh.launch.machine_errors import MachineError, kill_error, machine_checked
+from decmesh.isolation import call_watch, machine
+from decmesh.isolation.allocator import retain_freed_memory
+from decmesh.isolation.call_watch import CallWatch, WorkerEnd
+from decmesh.isolation.exit_with_parent import request_kill
+from decmesh.isolation.machine_errors import MachineError, kill_error, machine_checked
 from protocol.process.custom_children import QUIET_TRACKER, tie_children
 from protocol.process.exit_codes import ExitCode
 from protocol.process.os_errors import IN_ENTRY_POINT

@@ -8,11 +8,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from decmesh.launch import call_watch, forks
-from decmesh.launch.workers import LocalPool, never
+from decmesh.isolation import call_watch, forks
+from decmesh.isolation.workers import LocalPool, never
 from module_agent.custom.calls import CallCounter
 from tests.cores import allow_forks
-from tests.decmesh.launch.tasks import call_custom, custom_file
+from tests.decmesh.isolation.tasks import call_custom, custom_file
 from tests.system.rig import alive, eventually
 
 pytestmark = pytest.mark.processes

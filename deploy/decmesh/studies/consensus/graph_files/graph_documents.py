@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
-from decmesh.studies.consensus.edge_list import (
+from decmesh.studies.consensus.graph_files.edge_list import (
     ARCS_MAX,
     ROUNDS,
     DeclaredGraph,
@@ -15,8 +15,8 @@ from decmesh.studies.consensus.edge_list import (
     EdgeList,
     ListedEdge,
 )
-from decmesh.studies.consensus.gexf_file import read_gexf
-from decmesh.studies.consensus.pajek_file import VERTEX_DATA, read_pajek
+from decmesh.studies.consensus.graph_files.gexf_file import read_gexf
+from decmesh.studies.consensus.graph_files.pajek_file import VERTEX_DATA, read_pajek
 from decmesh.tabular.table_rows import TextLine
 
 _COMMENTS = r"(?:\s*+(?:#|%|//).*+)*+\s*+"

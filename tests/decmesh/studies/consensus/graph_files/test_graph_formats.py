@@ -8,7 +8,7 @@ from functools import partial
 import networkx as nx
 import pytest
 
-from decmesh.studies.consensus.arc_file import GraphFileOptions, read_arcs
+from decmesh.studies.consensus.graph_files.arc_file import GraphFileOptions, read_arcs
 
 
 def arcs_of(path):

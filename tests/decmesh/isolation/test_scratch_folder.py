@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from decmesh.launch import folder_mirror, forks
-from decmesh.launch.scratch_folder import (
+from decmesh.isolation import folder_mirror, forks
+from decmesh.isolation.scratch_folder import (
     PREFIX,
     call_in_scratch_folder,
     original_path,

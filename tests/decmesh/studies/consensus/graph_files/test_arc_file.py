@@ -5,7 +5,7 @@ from pathlib import Path
 import networkx as nx
 import pytest
 
-from decmesh.studies.consensus.arc_file import GraphFileOptions, read_arcs
+from decmesh.studies.consensus.graph_files.arc_file import GraphFileOptions, read_arcs
 from decmesh.studies.consensus.graphs import Arc
 from decmesh.studies.consensus.run import grid
 

@@ -20,7 +20,7 @@ from typing import Any, Generic, Self
 
 from decmesh.extras import missing_extra
 from decmesh.failure import FailedError
-from decmesh.launch.cluster_worker import (
+from decmesh.isolation.cluster_worker import (
     Reply,
     end_client,
     installed_sources,
@@ -28,8 +28,8 @@ from decmesh.launch.cluster_worker import (
     run_task,
     with_sources,
 )
-from decmesh.launch.machine_errors import MachineError
-from decmesh.launch.workers import (
+from decmesh.isolation.machine_errors import MachineError
+from decmesh.isolation.workers import (
     LocalPool,
     LostWorkError,
     Result,
@@ -95,7 +95,7 @@ class ClusterPool(Generic[Work, Result]):
         on_lost: Callable[[Work, LostWorkError], Result] = raise_lost_work,
         is_overdue: Callable[[], bool] = never,
     ) -> tuple[list[Result], bool]:
-        """Run all tasks; see `decmesh.launch.workers.WorkerPool.run_tasks`."""
+        """Run all tasks; see `decmesh.isolation.workers.WorkerPool.run_tasks`."""
         results: list[Result] = []
         todo = iter(tasks)
         try:

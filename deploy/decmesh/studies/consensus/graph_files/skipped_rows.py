@@ -3,8 +3,8 @@
 import re
 from collections.abc import Sequence
 
-from decmesh.studies.consensus.edge_lines import ARROW_SIGNS
-from decmesh.studies.consensus.edge_list import EdgeList
+from decmesh.studies.consensus.graph_files.edge_lines import ARROW_SIGNS
+from decmesh.studies.consensus.graph_files.edge_list import EdgeList
 from decmesh.tabular.table_rows import TextLine
 
 _DELIMITER = re.compile(rf"[,;|\t]|{ARROW_SIGNS}")

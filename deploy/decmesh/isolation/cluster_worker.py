@@ -13,8 +13,8 @@ from operator import is_
 from typing import Any, NamedTuple
 
 from decmesh.failure import FailedError
-from decmesh.launch.machine_errors import MachineError, machine_checked
-from decmesh.launch.workers import LocalPool
+from decmesh.isolation.machine_errors import MachineError, machine_checked
+from decmesh.isolation.workers import LocalPool
 from protocol.checked_sources import changed_sources, digest_id
 from protocol.edits import Edits, active_edits, edits_text
 from protocol.process.exit_codes import ExitCode

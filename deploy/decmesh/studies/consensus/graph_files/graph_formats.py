@@ -7,14 +7,14 @@ import re
 import unicodedata
 from collections.abc import Sequence
 
-from decmesh.studies.consensus.edge_lines import (
+from decmesh.studies.consensus.graph_files.edge_lines import (
     check_names,
     parse_arrows,
     split_fields,
     uncommented,
     without_attached_comments,
 )
-from decmesh.studies.consensus.edge_list import (
+from decmesh.studies.consensus.graph_files.edge_list import (
     ARCS_MAX,
     FORM,
     ROUNDS,
@@ -22,8 +22,8 @@ from decmesh.studies.consensus.edge_list import (
     EdgeList,
     ListedEdge,
 )
-from decmesh.studies.consensus.graph_documents import parse_document
-from decmesh.studies.consensus.skipped_rows import with_skipped_rows
+from decmesh.studies.consensus.graph_files.graph_documents import parse_document
+from decmesh.studies.consensus.graph_files.skipped_rows import with_skipped_rows
 from decmesh.tabular.table_rows import (
     DELIMITERS,
     SPACES,

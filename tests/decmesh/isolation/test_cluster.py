@@ -6,11 +6,11 @@ from unittest.mock import patch
 
 import pytest
 
-from decmesh.launch import call_watch, cluster
-from decmesh.launch.cluster import ClusterPool
-from decmesh.launch.machine_errors import MachineError
-from decmesh.launch.workers import never
-from tests.decmesh.launch.tasks import call_custom, custom_file
+from decmesh.isolation import call_watch, cluster
+from decmesh.isolation.cluster import ClusterPool
+from decmesh.isolation.machine_errors import MachineError
+from decmesh.isolation.workers import never
+from tests.decmesh.isolation.tasks import call_custom, custom_file
 from tests.system.rig import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.processes, pytest.mark.filterwarnings("ignore")]

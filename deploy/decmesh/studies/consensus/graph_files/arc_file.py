@@ -13,10 +13,16 @@ from pathlib import Path
 from typing import Literal, NamedTuple
 
 from decmesh.studies.consensus.diameter import find_unreachable
-from decmesh.studies.consensus.edge_list import ARCS_MAX, FORM, EdgeError, EdgeList, ListedEdge
-from decmesh.studies.consensus.graph_formats import parse_edges
+from decmesh.studies.consensus.graph_files.edge_list import (
+    ARCS_MAX,
+    FORM,
+    EdgeError,
+    EdgeList,
+    ListedEdge,
+)
+from decmesh.studies.consensus.graph_files.graph_formats import parse_edges
+from decmesh.studies.consensus.graph_files.skipped_rows import skipped_rows_note
 from decmesh.studies.consensus.graphs import Arc, Topology
-from decmesh.studies.consensus.skipped_rows import skipped_rows_note
 from decmesh.tabular.number_table import is_number
 from decmesh.tabular.table_rows import FILE_BYTES_MAX
 from protocol.process.text_file import read_text

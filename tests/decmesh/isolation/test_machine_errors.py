@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from decmesh.launch import forks
-from decmesh.launch.machine_errors import MachineError, crash_text, machine_checked, note_error
+from decmesh.isolation import forks
+from decmesh.isolation.machine_errors import MachineError, crash_text, machine_checked, note_error
 from protocol.robot.scenario import ScenarioError, UnfitMachineError
 from tests.cores import allow_forks
-from tests.decmesh.launch.tasks import call_custom, custom_file
+from tests.decmesh.isolation.tasks import call_custom, custom_file
 
 FULL = "os.write(os.open('/dev/full', os.O_WRONLY), b'x')"
 FULL_ON_CLOSE = "file = open('/dev/full', 'w'); file.write('x'); file.close()"

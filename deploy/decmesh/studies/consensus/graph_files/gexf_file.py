@@ -6,7 +6,7 @@ for a value that a network does not need, such as a colour or a date.
 
 from xml.etree import ElementTree as ET
 
-from decmesh.studies.consensus.edge_list import DeclaredGraph, DeclaredLink, EdgeError
+from decmesh.studies.consensus.graph_files.edge_list import DeclaredGraph, DeclaredLink, EdgeError
 
 _STRUCTURE = ("id", "source", "target", "type", "networkx_key")
 """The attributes of an edge that are not edge data."""

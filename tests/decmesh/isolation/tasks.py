@@ -8,7 +8,7 @@ from hashlib import sha256
 from pathlib import Path
 from types import SimpleNamespace
 
-from decmesh.launch.call_watch import searching
+from decmesh.isolation.call_watch import searching
 from module_agent.custom.sandbox import SandboxedController
 from module_agent.firmware.config import Source
 from module_agent.firmware.controller import FaultError

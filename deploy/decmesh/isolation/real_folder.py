@@ -19,9 +19,9 @@ from multiprocessing import current_process, parent_process
 from pathlib import Path
 from tempfile import mkdtemp
 
-from decmesh.launch.folder_mirror import FolderMirror, own_reads
-from decmesh.launch.machine_errors import MachineError
-from decmesh.launch.workers import print_note
+from decmesh.isolation.folder_mirror import FolderMirror, own_reads
+from decmesh.isolation.machine_errors import MachineError
+from decmesh.isolation.workers import print_note
 from protocol.process.cache_folder import CACHE, cache_folder, lasting_cache_folder
 from protocol.process.exit_codes import ExitCode
 from protocol.process.line_process import START_FOLDER

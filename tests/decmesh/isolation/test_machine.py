@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from decmesh.launch.machine import pin_to_core
+from decmesh.isolation.machine import pin_to_core
 
 pytestmark = pytest.mark.skipif(not hasattr(os, "sched_setaffinity"), reason="needs Linux")
 

@@ -4,8 +4,13 @@ import re
 from collections import Counter
 from collections.abc import Sequence
 
-from decmesh.studies.consensus.edge_list import ARCS_MAX, EdgeError, EdgeList, ListedEdge
-from decmesh.studies.consensus.graph_documents import without_tuple_spaces
+from decmesh.studies.consensus.graph_files.edge_list import (
+    ARCS_MAX,
+    EdgeError,
+    EdgeList,
+    ListedEdge,
+)
+from decmesh.studies.consensus.graph_files.graph_documents import without_tuple_spaces
 from decmesh.tabular.table_rows import SPACES, TableRow, TextLine, rows_of
 
 ARROW_SIGNS = r"<[-=]{1,3}>?|[-=]{1,3}>|---?|[→←↔\u2013\u2014]|(?<=\s)-(?=\s)"

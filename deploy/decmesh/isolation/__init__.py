@@ -1,0 +1,1 @@
+"""Run work in worker pools and forks, watch it, and protect the user's files from repeats."""

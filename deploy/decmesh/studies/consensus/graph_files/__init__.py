@@ -1,0 +1,1 @@
+"""The readers of graph files. `arc_file` turns any of their formats into a network."""
