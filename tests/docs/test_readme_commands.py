@@ -17,6 +17,8 @@ pytestmark = pytest.mark.slow
 @pytest.mark.processes
 def test_readme_commands_print_the_documented_output(tmp_path: Path) -> None:
     steps = [block for block in blocks(ROOT / "README.md") if block.kind]
+    # The clone has no tests: those of `make test` are part of this suite.
+    steps[0] = Block("bash", steps[0].text.replace("make test\n", ""), None)
     steps.append(Block("bash", "make paper\n", None))
     out = run_blocks(steps, tmp_path, shorter="--set run.duration_s=0.5")
     check(steps, out)
