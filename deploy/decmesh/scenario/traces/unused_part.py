@@ -6,6 +6,9 @@ margin, which a stationary trace rarely exceeds.
 A run must cover the peaks of outage, loss and delay together. If they are too far apart for that,
 it must cover the one that leaves a board with the oldest data. Each advice thus leads to more
 peaks, to a worse one, or to a verdict.
+
+For a trace of up to a minute, the advice is a duration that covers all of it. For a longer one, it
+is a start one second before the worse parts, and a longer run if they need it.
 """
 
 from bisect import bisect
