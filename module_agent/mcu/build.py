@@ -107,7 +107,7 @@ def source_files(root: Path = ROOT) -> list[Path]:
 
 
 def has_sources(root: Path) -> bool:
-    """Return whether `build_firmware` can build this folder."""
+    """Return whether `firmware_compilation` can build this folder."""
     return (_board_folder(root) / LINKER_SCRIPT).is_file()
 
 
@@ -138,16 +138,6 @@ def cached_firmware(core: CoreName, options: Mapping[str, int] | None = None) ->
     `options` are preprocessor definitions, usually `buffer_sizes(config)`. Raises `McuError`.
     """
     return cached_build(f"{core}.elf", firmware_compilation(core, options))
-
-
-def build_firmware(
-    elf: Path, core: CoreName, options: Mapping[str, int] | None = None, *, root: Path = ROOT
-) -> str:
-    """Compile the sources under `root` into `elf`, and return the compiler's warnings.
-
-    Raises `McuError`, or OSError if `elf` cannot be written.
-    """
-    return firmware_compilation(core, options, root=root).build(elf)
 
 
 def firmware_compilation(

@@ -8,13 +8,13 @@ from functools import cache
 
 from msgspec.structs import replace
 
-from decmesh.launch.twin import run_twin
 from decmesh.scenario.load import load
 from plant_server.session.record import TickRecord, TickWallTimes
 from plant_server.spool.spool import Spool
 from protocol.robot.scenario import LinkFaults, Scenario
 from protocol.wire.timing import TickTiming, Timing
 from tests.decmesh.native_runs import run_natively
+from tests.decmesh.reference_runs import run_twin
 from tests.realtime.robot import MS, Host, RealtimeRobot
 
 SHORT = {

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from decmesh.launch.twin import run_twin
 from decmesh.scenario.load import load
 from tests import commands
 from tests.decmesh.bodies.robot_import import models
+from tests.decmesh.reference_runs import run_twin
 from tests.docs.documents import (
     CHAPTERS,
     FENCE,

@@ -15,7 +15,7 @@ import numpy as np
 import pytest
 from numpy.typing import NDArray
 
-from decmesh.launch.twin import Twin, run_twin
+from decmesh.launch.twin import Twin
 from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
 from plant_server.body.articulated import ShortChain
@@ -23,6 +23,7 @@ from plant_server.body.body import Body
 from protocol.robot.gains import load_stiffness_nm_rad
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import Observation, decode, encode
+from tests.decmesh.reference_runs import run_twin
 
 pytestmark = pytest.mark.slow
 

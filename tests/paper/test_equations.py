@@ -14,13 +14,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from numpy.typing import NDArray
 
-from decmesh.launch.twin import run_twin
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.load import load
 from module_agent.firmware.controller import Candidate
 from module_agent.firmware.election.epochs import Gossip
 from protocol.wire.frames import TorqueFrame, decode
 from tests.decmesh import recordings
+from tests.decmesh.reference_runs import run_twin
 from tests.module_agent.player import ElectionDriver
 
 Floats = NDArray[np.float64]

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from decmesh.launch.twin import run_twin
 from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
+from tests.decmesh.reference_runs import run_twin
 from tests.module_agent.custom_parts import SERVO
 from tests.recorded import read_run
 from tests.system.rig import SLOWLY, TIMEOUT_S, Rig, eventually, is_progress, output_of, status_of

@@ -12,7 +12,7 @@ from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
 from module_agent.assembly import assemble
 from module_agent.firmware.config import incarnation_config
-from module_agent.mcu.build import build_firmware, cached_firmware, export_sources
+from module_agent.mcu.build import cached_firmware, export_sources, firmware_compilation
 from module_agent.mcu.cores import McuError
 from module_agent.mcu.image import load_image
 from protocol.process.exit_codes import ExitCode
@@ -52,10 +52,10 @@ def elves(tmp_path_factory):
     source = main.read_text()
     earlier = source.replace(" | MAILBOX_REVISED_RULES", "")
     main.write_text(earlier.replace("board_begin(", IGNORE_THE_REVISION))
-    build_firmware(root / "earlier.elf", "cortex-m7", root=root)
+    firmware_compilation("cortex-m7", root=root).build(root / "earlier.elf")
     source = source.replace("decmesh_features", "other_name")
     main.write_text(source.replace("board_begin(", IGNORE_THE_MODE))
-    build_firmware(root / "basic.elf", "cortex-m7", root=root)
+    firmware_compilation("cortex-m7", root=root).build(root / "basic.elf")
     return root
 
 

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from decmesh.launch.twin import run_twin
 from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
 from tests.commands import decmesh
+from tests.decmesh.reference_runs import run_twin
 from tests.recorded import read_run
 from tests.system.rig import TIMEOUT_S, Rig, eventually, output_of, twin_digest
 

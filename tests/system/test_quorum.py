@@ -7,7 +7,7 @@ import pytest
 from msgspec import structs
 
 import decmesh
-from decmesh.launch.twin import Twin, run_twin
+from decmesh.launch.twin import Twin
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.scenario.load import load
 from decmesh.stability.agreement import agreement
@@ -15,6 +15,7 @@ from module_agent.assembly import assemble, build_board
 from protocol.robot.quorum import VOTERS_MAX
 from protocol.robot.scenario import ConflictError, LinkFaults, ScenarioError
 from protocol.wire.frames import TorqueFrame, decode
+from tests.decmesh.reference_runs import run_twin
 from tests.sim.exhaustive import Case, scenario_of
 
 QUORUM = "election.protocol=quorum"

@@ -8,7 +8,6 @@ from itertools import pairwise
 
 import pytest
 
-from decmesh.launch.twin import run_twin
 from decmesh.scenario.load import load
 from plant_server.session.record import STOPPED, Outcome, TickRecord
 from plant_server.spool.spool import Spool, read_spool
@@ -18,6 +17,7 @@ from protocol.process.machine import clock_id
 from protocol.robot.structure import in_line
 from protocol.wire.timing import Timing
 from tests.decmesh.emulation import needs_linux
+from tests.decmesh.reference_runs import run_twin
 from tests.recorded import read_run
 from tests.system.rig import (
     SLOWLY,

@@ -7,7 +7,6 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.launch.twin import run_twin
 from decmesh.recording.reading import read_recording
 from decmesh.recording.replay import verification
 from decmesh.recording.replay.custom import RecordedParts
@@ -17,6 +16,7 @@ from module_agent.firmware.config import board_config
 from module_agent.process import configuration
 from plant_server.spool.spool import SpoolWriter
 from protocol.wire.wiring import rig_of
+from tests.decmesh.reference_runs import run_twin
 
 pytest.importorskip("mujoco")
 

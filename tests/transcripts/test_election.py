@@ -10,9 +10,9 @@ from typing import NamedTuple
 
 import pytest
 
-from decmesh.launch.twin import run_twin
 from protocol.robot.structure import in_line
 from protocol.wire.frames import TorqueFrame, decode
+from tests.decmesh.reference_runs import run_twin
 from tests.transcripts.stored import JOINTS, PERIOD_TICKS, assert_matches, leaning_robot
 
 ROUNDS = 2

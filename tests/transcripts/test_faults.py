@@ -8,12 +8,12 @@ from typing import NamedTuple
 
 import pytest
 
-from decmesh.launch.twin import run_twin
 from plant_server.session.record import TickRecord
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import State
 from protocol.wire.frames import TorqueFrame, decode
+from tests.decmesh.reference_runs import run_twin
 from tests.transcripts.stored import JOINTS, assert_matches, leaning_robot
 
 LEGEND = """\

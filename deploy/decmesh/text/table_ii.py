@@ -131,11 +131,6 @@ def performance_table(original: Summary | None, distributed: Summary | None) -> 
     return table
 
 
-def notes(original: Summary | None, distributed: Summary | None) -> list[Footnote]:
-    """Explain the marks in the table."""
-    return notes_on(_runs(original, distributed))
-
-
 def notes_on(runs: Sequence[ColumnRun]) -> list[Footnote]:
     """Explain the marks in a table of any number of runs."""
     footnotes = [Footnote(MISSING, "Reference not reached, or not settled when the run ended.")]

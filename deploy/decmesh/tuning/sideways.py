@@ -150,11 +150,6 @@ class SidewaysTest:
         return peak_to_peak(sideways_lean_rad(run, np.arange(self._push_tick, run.ticks)), 3)
 
 
-def sideways_stability(scenario: Scenario, custom: CustomParts = SANDBOXED) -> SidewaysStability:
-    """Simulate the whole test with the scenario's own boards."""
-    return SidewaysTest(scenario, custom).verdict
-
-
 def _without_creep(sway: Sway) -> Sway:
     """Omit each joint whose motion has ended below `REST_RAD`, unless that has doubled.
 

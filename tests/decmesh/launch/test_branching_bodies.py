@@ -2,11 +2,11 @@
 
 import numpy as np
 
-from decmesh.launch.twin import run_twin
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
 from protocol.robot.events import Sides
+from tests.decmesh.reference_runs import run_twin
 
 ANKLE, KNEE, HIP, LEFT_SHOULDER, LEFT_ELBOW, RIGHT_SHOULDER, RIGHT_ELBOW = range(7)
 DELAY_TICKS = 10

@@ -5,13 +5,14 @@ from itertools import pairwise
 import numpy as np
 import pytest
 
-from decmesh.launch.twin import Twin, run_twin
+from decmesh.launch.twin import Twin
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
 from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS
 from plant_server.session.record import COMPLETE, FELL
 from protocol.robot.states import State
 from tests.decmesh.recordings import run as run_of
+from tests.decmesh.reference_runs import run_twin
 
 pytestmark = pytest.mark.slow
 

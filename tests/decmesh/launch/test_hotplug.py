@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from decmesh.launch.twin import Twin, run_twin
+from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
 from plant_server.session.record import COMPLETE, FELL, Outcome, TickRecord
 from protocol.robot.events import Admission, Departure, Plug, Sides, Unplug, tag_of
@@ -15,6 +15,7 @@ from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.robot.states import State
 from protocol.wire.frames import NO_TICK, TorqueFrame, decode
 from tests.decmesh.native_runs import run_natively
+from tests.decmesh.reference_runs import run_twin
 from tests.decmesh.spools import SHORT
 
 ANKLE, KNEE, HIP = range(3)

@@ -8,7 +8,6 @@ from random import Random
 import pytest
 
 from decmesh.launch.native.choice import LOOP_AVAILABLE
-from decmesh.launch.twin import run_twin
 from decmesh.recording.trajectory import simulated, trajectory
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.reading import WrittenScenario
@@ -17,6 +16,7 @@ from protocol.robot.scenario import ScenarioError
 from tests.decmesh.launch.random_robots import ATTEMPTS, add_spare_links
 from tests.decmesh.launch.test_native_loop import assert_same
 from tests.decmesh.launch.test_native_step_boards import SOURCE, compare, on_paper, step_tables
+from tests.decmesh.reference_runs import run_twin
 from tests.module_agent.c_board import needs_compiler
 
 pytestmark = [

@@ -18,7 +18,7 @@ from msgspec.structs import replace
 import decmesh
 from decmesh.launch.native.choice import LOOP_AVAILABLE, LOOP_VARIABLE, choose_loop
 from decmesh.launch.native.loop import BLOCK_STEPS_MAX, NativeLoop
-from decmesh.launch.twin import Twin, run_twin
+from decmesh.launch.twin import Twin
 from decmesh.recording import block_columns
 from decmesh.recording.trajectory import Simulation, Trajectory, simulated, trajectory
 from decmesh.scenario.load import load
@@ -31,6 +31,7 @@ from protocol.robot.events import COMMANDS, MotorFault, SensorFault, tag_of
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import ProtocolError
 from tests.decmesh.launch.random_robots import random_scenario
+from tests.decmesh.reference_runs import run_twin
 from tests.module_agent.c_board import SANITIZED, needs_compiler
 
 pytestmark = pytest.mark.skipif(not LOOP_AVAILABLE, reason="installed without a C compiler")

@@ -13,7 +13,7 @@ import pytest
 import decmesh
 from decmesh.launch.native.choice import LOOP_AVAILABLE, LOOP_VARIABLE, choose_loop
 from decmesh.launch.native.loop import NativeLoop
-from decmesh.launch.twin import Twin, run_twin
+from decmesh.launch.twin import Twin
 from decmesh.recording.trajectory import simulated, trajectory
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.reading import WrittenScenario
@@ -29,6 +29,7 @@ from tests.bench.callbacks import VARIANTS
 from tests.bench.step_boards import minimal_robot
 from tests.decmesh.launch.random_robots import ATTEMPTS, random_tables
 from tests.decmesh.launch.test_native_loop import assert_same, bits
+from tests.decmesh.reference_runs import run_twin
 from tests.module_agent.c_board import needs_compiler
 
 pytestmark = [

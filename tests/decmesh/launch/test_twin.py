@@ -5,10 +5,11 @@ from collections.abc import Sequence
 
 import pytest
 
-from decmesh.launch.twin import Twin, run_twin
+from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
 from plant_server.session.record import FELL, TickRecord
 from protocol.robot.scenario import Scenario
+from tests.decmesh.reference_runs import run_twin
 
 pytestmark = pytest.mark.sampling
 

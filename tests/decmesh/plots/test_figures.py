@@ -7,7 +7,6 @@ from subprocess import run as run_process
 import numpy as np
 import pytest
 
-from decmesh.launch.twin import run_twin
 from decmesh.plots import experiment_files
 from decmesh.plots.drawing import POSES, equidistant_samples
 from decmesh.plots.experiment_files import (
@@ -25,6 +24,7 @@ from decmesh.plots.figures import (
 from decmesh.recording.trajectory import Trajectory, spans, trajectory
 from decmesh.scenario.load import load
 from tests.decmesh import recordings
+from tests.decmesh.reference_runs import run_twin
 
 EXTENSIONS = ("svg", "png", "pdf")
 

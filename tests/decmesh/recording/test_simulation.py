@@ -3,10 +3,10 @@
 import numpy as np
 import pytest
 
-from decmesh.launch.twin import run_twin
 from decmesh.recording import trajectory as trajectories
 from decmesh.scenario.load import load
 from tests.decmesh.emulation import needs_emulator
+from tests.decmesh.reference_runs import run_twin
 
 
 @pytest.mark.slow

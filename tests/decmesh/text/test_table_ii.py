@@ -9,13 +9,18 @@ from decmesh.text.table_ii import (
     NOT_SETTLED,
     NOTES_PAGE,
     PAPER,
+    ColumnRun,
     meets,
-    notes,
+    notes_on,
     performance_table,
     text,
 )
 from tests.decmesh import recordings
 from tests.docs.documents import ROOT
+
+
+def notes(*summaries: Summary | None):
+    return notes_on([ColumnRun(i, summary) for i, summary in enumerate(summaries) if summary])
 
 
 def run(*overrides: str) -> Summary:

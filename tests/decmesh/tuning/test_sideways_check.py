@@ -14,7 +14,7 @@ from decmesh.stability.parts import with_parts
 from decmesh.stability.stability import SidewaysStability, Stability, overall
 from decmesh.tuning import sideways, sideways_check, tune
 from decmesh.tuning.cost import simulate
-from decmesh.tuning.sideways import SidewaysTest, sideways_stability
+from decmesh.tuning.sideways import SidewaysTest
 from decmesh.tuning.sideways_gains import body_gains, stabilising_values
 from decmesh.tuning.standing import Verification
 from plant_server.session.record import COMPLETE
@@ -44,7 +44,7 @@ def comes_to_rest(robot):
 
 def test_random_robots_that_pass_the_test_come_to_rest_in_a_long_run():
     robots = {seed: load("biped", random_settings(seed)) for seed in range(SEEDS)}
-    passed = [seed for seed, robot in robots.items() if sideways_stability(robot).stable]
+    passed = [seed for seed, robot in robots.items() if SidewaysTest(robot).verdict.stable]
     assert passed
     assert [seed for seed in passed if not comes_to_rest(robots[seed])] == []
 
@@ -71,7 +71,7 @@ def test_a_sway_that_neither_settles_nor_grows_is_not_worded_as_stable():
 
 
 def test_creeping_feet_do_not_leave_a_robot_undecided():
-    assert sideways_stability(load("hysteresis", ["body.legs=2"])).stable is True
+    assert SidewaysTest(load("hysteresis", ["body.legs=2"])).verdict.stable is True
 
 
 def test_a_noisy_robot_is_confirmed_without_its_noise_but_with_its_lags():
@@ -80,7 +80,7 @@ def test_a_noisy_robot_is_confirmed_without_its_noise_but_with_its_lags():
     assert is_noisy(robot)
     assert not is_noisy(quiet)
     assert all(board.actuator.lag_s and board.sensors.differentiates for board in quiet.boards)
-    assert sideways_stability(robot).stable is True
+    assert SidewaysTest(robot).verdict.stable is True
 
 
 def test_check_reports_the_fall_and_a_remedy():
@@ -108,7 +108,7 @@ def test_check_advises_rotors_for_holders_that_have_none(monkeypatch):
 def test_the_posture_after_the_last_reference_is_tested():
     squat = 'event=[{at_s=0.5, do="reference", joint="knee", reference_deg=-40}]'
     robot = load("biped", [*bent(20), "body.sideways_gain=0", squat])
-    assert sideways_stability(robot).stable is False
+    assert SidewaysTest(robot).verdict.stable is False
 
 
 def test_tuning_restores_the_sideways_balance(monkeypatch):
@@ -134,4 +134,4 @@ def test_a_robot_that_is_not_simulated_is_not_called_stable(missing, monkeypatch
 
 def test_a_slow_link_delays_the_roll_in_the_test():
     slow = 'link=[{link="knee-hip", delay_ms=30}]', "election.rounds=32", "failsafe.mode=basic"
-    assert sideways_stability(load("biped", [*bent(40), *slow])).stable is False
+    assert SidewaysTest(load("biped", [*bent(40), *slow])).verdict.stable is False

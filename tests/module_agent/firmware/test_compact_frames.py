@@ -3,12 +3,13 @@
 import numpy as np
 import pytest
 
-from decmesh.launch.twin import Twin, run_twin
+from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
 from module_agent.assembly import assemble, build_board
 from module_agent.firmware.board import Board
 from protocol.robot.scenario import ScenarioError
 from protocol.wire.frames import Reason, TorqueFrame, decode
+from tests.decmesh.reference_runs import run_twin
 
 COMPACT = "run.link_frame=compact"
 

@@ -19,9 +19,9 @@ from module_agent.mcu.build import (
     COMPILER,
     ROOT,
     buffer_sizes,
-    build_firmware,
     cached_firmware,
     export_sources,
+    firmware_compilation,
     source_files,
 )
 from module_agent.mcu.image import load_image
@@ -83,7 +83,7 @@ def crashing_firmware():
             board = copy_sources(Path(folder)) / "module_agent/c/board.c"
             function = r"void board_play\(board_t \*board, \w+ (\w+)\) \{"
             board.write_text(re.sub(function, added, board.read_text(encoding="utf-8")))
-            build_firmware(elf, "cortex-m4f", root=Path(folder))
+            firmware_compilation("cortex-m4f", root=Path(folder)).build(elf)
 
     original = cached_firmware("cortex-m4f")
     elf = original.with_name(f"crashing-{crc32(added.encode()):x}-{original.name}")
@@ -104,5 +104,5 @@ def image_with_main(folder, source):
     """Build the sources of `export_with_main` for the M4F."""
     require_toolchain()
     export_with_main(folder, source)
-    build_firmware(folder / "test.elf", "cortex-m4f", root=folder)
+    firmware_compilation("cortex-m4f", root=folder).build(folder / "test.elf")
     return load_image(folder / "test.elf")

@@ -10,8 +10,8 @@ import pytest
 from module_agent.mcu.build import (
     COMPILER,
     ROOT,
-    build_firmware,
     cached_firmware,
+    firmware_compilation,
     source_files,
 )
 from module_agent.mcu.cache import CACHE
@@ -20,14 +20,15 @@ from tests.module_agent.mcu.firmware import copy_sources, export_with_main
 
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
 BUILD = """import pathlib, sys
-from module_agent.mcu.build import build_firmware
-build_firmware(pathlib.Path(sys.argv[1]), "cortex-m7", root=pathlib.Path(sys.argv[2]))"""
+from module_agent.mcu.build import firmware_compilation
+elf, root = map(pathlib.Path, sys.argv[1:])
+firmware_compilation("cortex-m7", root=root).build(elf)"""
 
 
 @pytest.mark.slow
 def test_a_build_in_another_folder_gives_the_same_bytes(tmp_path):
     elf = tmp_path / "same.elf"
-    build_firmware(elf, "cortex-m7", root=copy_sources(tmp_path / "another folder"))
+    firmware_compilation("cortex-m7", root=copy_sources(tmp_path / "another folder")).build(elf)
     assert elf.read_bytes() == cached_firmware("cortex-m7").read_bytes()
 
 
@@ -38,7 +39,7 @@ def test_parallel_builds_leave_one_complete_file(tmp_path):
     builds = [subprocess.Popen([sys.executable, "-c", BUILD, elf, root]) for _ in range(2)]
     assert [build.wait() for build in builds] == [0, 0]
     assert list(elf.parent.iterdir()) == [elf]
-    build_firmware(tmp_path / "alone.elf", "cortex-m7", root=root)
+    firmware_compilation("cortex-m7", root=root).build(tmp_path / "alone.elf")
     assert elf.read_bytes() == (tmp_path / "alone.elf").read_bytes()
 
 

@@ -12,7 +12,6 @@ from decmesh.cli.application import app
 from decmesh.failure import FailedError
 from decmesh.hosts.parts import parts
 from decmesh.launch.emulation import check_emulation
-from decmesh.launch.twin import run_twin
 from decmesh.recording.files import UnreadableError
 from decmesh.recording.replay.custom import RecordedParts, permitted_files
 from decmesh.recording.replay.verification import verify
@@ -27,6 +26,7 @@ from module_agent.step.templates import write_template
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.states import State
 from tests.decmesh.emulation import needs_emulator, needs_mujoco
+from tests.decmesh.reference_runs import run_twin
 from tests.module_agent.step.projects import _cache, needs_compiler  # noqa: F401
 
 pytestmark = [pytest.mark.slow, needs_compiler]

@@ -10,7 +10,7 @@ from typer.testing import CliRunner
 import decmesh
 from decmesh.cli.application import app
 from decmesh.launch.native.choice import LOOP_AVAILABLE
-from decmesh.launch.twin import Twin, run_twin
+from decmesh.launch.twin import Twin
 from decmesh.recording.trajectory import simulated, trajectory
 from decmesh.scenario.load import load
 from module_agent.assembly import build_board
@@ -19,6 +19,7 @@ from module_agent.step.templates import TWO_LEGS, write_template
 from protocol.robot.scenario import ScenarioError
 from tests.decmesh.emulation import needs_emulator
 from tests.decmesh.launch.test_native_loop import assert_same
+from tests.decmesh.reference_runs import run_twin
 from tests.module_agent.step.projects import _cache, needs_compiler, project  # noqa: F401
 
 pytest.importorskip("mujoco")

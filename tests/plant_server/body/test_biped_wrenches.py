@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.launch.twin import run_twin
 from decmesh.recording.trajectory import simulated, trajectory
 from decmesh.stability.planar_robots import planar_robot
+from tests.decmesh.reference_runs import run_twin
 from tests.plant_server.body.test_biped_body import biped, column
 
 pytestmark = pytest.mark.slow

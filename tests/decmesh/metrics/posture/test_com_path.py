@@ -9,7 +9,6 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.extra.numpy import arrays
 
-from decmesh.launch.twin import run_twin
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture.com_path import (
     enclosed_area,
@@ -21,6 +20,7 @@ from decmesh.metrics.posture.indices import samples
 from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
 from decmesh.tabular.columns import Floats
+from tests.decmesh.reference_runs import run_twin
 
 PROPERTY_SETTINGS = settings(max_examples=200, deadline=None, derandomize=True)
 POINTS = arrays(np.float64, st.tuples(st.integers(3, 12), st.just(2)), elements=st.integers(-9, 9))

@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from decmesh.launch.twin import run_twin
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
@@ -15,6 +14,7 @@ from protocol.robot.events import BoardFault
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.states import FaultCode
 from tests.decmesh.cli.test_recordings import invoke
+from tests.decmesh.reference_runs import run_twin
 from tests.decmesh.scenario.error_text import without_source
 from tests.module_agent.custom_parts import ELECTION, SERVO
 

@@ -3,7 +3,6 @@
 import numpy as np
 import pytest
 
-from decmesh.launch.twin import run_twin
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture.indices import samples
 from decmesh.recording.trajectory import Trajectory, simulated, trajectory
@@ -19,6 +18,7 @@ from decmesh.studies.interpretations.catalogue import (
 from decmesh.studies.interpretations.score import score
 from decmesh.studies.interpretations.search import scores
 from tests.decmesh import recordings
+from tests.decmesh.reference_runs import run_twin
 
 pytestmark = pytest.mark.slow
 

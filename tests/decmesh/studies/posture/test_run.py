@@ -10,7 +10,6 @@ import numpy as np
 import pytest
 from rich.console import Console
 
-from decmesh.launch.twin import run_twin
 from decmesh.recording.trajectory import Trajectory, simulated, trajectory
 from decmesh.scenario.load import load
 from decmesh.studies.posture.excitation import MotionRequest, excitation
@@ -36,6 +35,7 @@ from decmesh.tabular.columns import Floats
 from protocol.robot.gains import load_stiffness_nm_rad
 from protocol.robot.scenario import BoardSettings, ScenarioError
 from tests.commands import decmesh
+from tests.decmesh.reference_runs import run_twin
 from tests.decmesh.studies.posture.test_humans import responses
 
 UPRIGHT = tuple(f"board.{i}.initial_deg=0.0" for i in range(3))
