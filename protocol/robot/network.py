@@ -8,7 +8,7 @@ Votes use every link. Body data follows the body's links, and also each link's d
 between the ankles of two legs carries neither, so it is not part of this graph.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
 
@@ -101,7 +101,7 @@ def without_links(adjacency: Adjacency, links: Iterable[Link]) -> Adjacency:
     return tuple(reduced)
 
 
-def routes_from(adjacency: Adjacency, source: int) -> dict[int, Route]:
+def routes_from(adjacency: Adjacency | Mapping[int, list[int]], source: int) -> dict[int, Route]:
     """Return a shortest route to each reachable board. Ties go to the lower indices."""
     routes: dict[int, Route] = {source: (source,)}
     queue = [source]
@@ -111,6 +111,16 @@ def routes_from(adjacency: Adjacency, source: int) -> dict[int, Route]:
                 routes[other] = (*routes[board], other)
                 queue.append(other)
     return routes
+
+
+def reached_among(boards: set[int], sources: set[int], links: Iterable[Link]) -> set[int]:
+    """Return the boards that a source reaches over directed links, if no other board relays."""
+    origin = -1  # It stands for all sources, so that one search suffices.
+    receivers: dict[int, list[int]] = {board: [] for board in boards | sources}
+    for sender, receiver in links:
+        if sender in receivers and receiver in boards:
+            receivers[sender].append(receiver)
+    return routes_from({**receivers, origin: [*sources]}, origin).keys() & boards
 
 
 def diameter(adjacency: Adjacency) -> int:

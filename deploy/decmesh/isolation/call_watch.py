@@ -15,7 +15,6 @@ import os
 import re
 import signal
 import sys
-import time
 import traceback
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
@@ -28,6 +27,7 @@ from module_agent.custom import calls
 from module_agent.custom.user_code import is_installed
 from plant_server.process.process_state import is_suspended
 from protocol.process.streams import one_line
+from protocol.process.suspension import RunningClock
 
 TIMEOUT_S = 60.0
 REPEAT_TIMEOUT_S = 2.0
@@ -93,7 +93,8 @@ class CallWatch:
         self.worker_end = WorkerEnd(RawValue(_Published), stacks)
         self._hung = hung
         self._call = 0
-        self._waited_s = self._examined_s = self._polled_s = 0.0
+        self._clock = RunningClock()
+        self._waited_s = self._examined_s = 0.0
 
     def close(self) -> None:
         """Release the pipe."""
@@ -101,19 +102,19 @@ class CallWatch:
 
     def hang(self, pid: int) -> str | None:
         """Poll the worker, and describe its call if that has timed out."""
-        published, now_s = self.worker_end.published, time.monotonic()
-        call, step_s, self._polled_s = published.call, now_s - self._polled_s, now_s
-        if not call or call != self._call:
-            self._call, self._waited_s, self._examined_s = call, 0.0, 0.0
-        elif not is_suspended(pid):
-            self._waited_s += min(step_s, 2.0 * POLL_S)
+        published = self.worker_end.published
+        call = published.call
+        if call and call == self._call:
+            self._waited_s = self._clock.elapsed_s()
+        else:
+            self._start_timing(call, pid)
         limits_s = (REPEAT_TIMEOUT_S, TIMEOUT_S) if published.is_search else (TIMEOUT_S,)
         limit_s = max((each for each in limits_s if each <= self._waited_s), default=0.0)
         if limit_s <= self._examined_s or not (limit_s >= TIMEOUT_S or self._hung):
             return None
         stack, self._examined_s = self._stack(pid), limit_s
         if _is_debugged() or _has_debugger(frame.file for frame in stack):
-            self._waited_s = self._examined_s = 0.0
+            self._start_timing(call, pid)
             return None
         frame = _custom_frame(stack)
         function = (frame.file, frame.function) if frame else ("", "")
@@ -133,6 +134,10 @@ class CallWatch:
     def crash_place(self) -> str:
         """Return ", at" and the source line of the custom code in which the worker has crashed."""
         return _at(_custom_frame(_frames(self._read(0.0))))
+
+    def _start_timing(self, call: int, pid: int) -> None:
+        self._call, self._waited_s, self._examined_s = call, 0.0, 0.0
+        self._clock = RunningClock(2.0 * POLL_S, lambda: is_suspended(pid))
 
     def _stack(self, pid: int) -> list[Frame]:
         self._read(0.0)  # The rest of an earlier stack.

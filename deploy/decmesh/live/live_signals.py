@@ -13,9 +13,8 @@ from decmesh.live.signal_plot import signal_plot
 from decmesh.live.spool_tail import SpoolPart
 from decmesh.plots.decimation import bin_rows
 from decmesh.plots.signal_steps import Steps, gap, joined
-from decmesh.recording.signal_columns import NAMES_MAX
+from decmesh.recording.signal_columns import NAMES_MAX, Departures
 from decmesh.tabular.columns import Floats, Integers
-from protocol.robot.events import Admission, AnyDeparture
 from protocol.wire.frames import decode_report
 from protocol.wire.signals import Signals
 
@@ -30,17 +29,13 @@ class LiveSignals:
         self.names: dict[str, None] = {}
         """The names without their joints. They are only appended, so each keeps its index."""
         self._boards: defaultdict[int, _BoardSignals] = defaultdict(_BoardSignals)
+        self._departures = Departures()
         self._end_tick = 0
 
     def add(self, part: SpoolPart) -> None:
         """Add the next chunk."""
         self._end_tick = max(self._end_tick, part.first_tick + len(part.answers))
-        for tick, event in part.events:
-            if isinstance(event, Admission):
-                self._boards[event.board].incarnation = event.incarnation
-            elif isinstance(event, AnyDeparture):
-                left = self._boards[event.board]
-                left.departures.setdefault(left.incarnation, tick)
+        self._departures.add(part.events)
         by_board = defaultdict(list)
         for board, payload in part.reports:
             if isinstance(report := decode_report(payload), Signals) and report.is_valid:
@@ -53,7 +48,8 @@ class LiveSignals:
         """Return the plot of a name from tick `first` up to, but excluding, `end`."""
         boards = {i: board for i, board in self._boards.items() if name in board.names}
         kept_from = max(board.kept_from for board in boards.values())
-        curves = {i: b.steps(name, first, min(end, self._end_tick)) for i, b in boards.items()}
+        end, departures = min(end, self._end_tick), self._departures.ticks
+        curves = {i: board.steps(name, first, end, departures[i]) for i, board in boards.items()}
         return signal_plot(curves, kept_from if kept_from > first else None)
 
 
@@ -66,8 +62,7 @@ class _Batch(NamedTuple):
 
 class _BoardSignals:
     def __init__(self) -> None:
-        self.incarnation = self.kept_from = self._size = 0
-        self.departures: dict[int, int] = {}
+        self.kept_from = self._size = 0
         self.names: dict[str, None] = {}
         self._batches: deque[_Batch] = deque()
 
@@ -83,11 +78,11 @@ class _BoardSignals:
             self._size -= batches.popleft().values.size
             self.kept_from = int(batches[0].ticks[0])
 
-    def steps(self, name: str, first: int, end: int) -> Steps:
+    def steps(self, name: str, first: int, end: int, departures: dict[int, int]) -> Steps:
         parts = []
         stops = [*(int(batch.ticks[0]) for batch in self._batches), end][1:]
         for batch, following in zip(self._batches, stops, strict=True):
-            stop = min(following, end, self.departures.get(batch.incarnation, end))
+            stop = min(following, end, departures.get(batch.incarnation, end))
             if name not in batch.names or stop <= max(first, batch.ticks[0]):
                 continue
             held = max(int(batch.ticks.searchsorted(first, "right")) - 1, 0)

@@ -32,6 +32,7 @@ from protocol.robot.events import (
     applies_to,
     parameters_after,
 )
+from protocol.robot.network import reached_among
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import all_pairs
 
@@ -98,21 +99,13 @@ def _loss_by_events(run: Trajectory) -> TimeLoss | None:
         if has_restart and any(map(_delays, links.values())):
             return TimeLoss(max(tick, 0), "a link delayed frames after a reboot")
         due = tick + scenario.election.period_ticks
-        due_ticks = {i: due_ticks.get(i, due) for i in _reached(links, on_time, restarted)}
+        alive = (pair for pair, link in links.items() if max(link.cut, link.loss, link.corrupt) < 1)
+        due_ticks = {i: due_ticks.get(i, due) for i in reached_among(restarted, on_time, alive)}
     return None
 
 
 def _delays(link: LinkParameters) -> bool:
     return bool(link.delay_ticks or link.jitter_ticks or link.reorder)
-
-
-def _reached(links: Links, sources: set[int], others: set[int]) -> set[int]:
-    """Return those of the other boards that have a route from a source."""
-    alive = [pair for pair, link in links.items() if max(link.cut, link.loss, link.corrupt) < 1.0]
-    reached = set(sources)
-    while found := {end for start, end in alive if start in reached} & (others - reached):
-        reached |= found
-    return reached - sources
 
 
 def _loss_by_bus(run: Trajectory) -> TimeLoss | None:

@@ -6,7 +6,8 @@
 """
 
 from array import array
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain, groupby
 from typing import NamedTuple, TypedDict
@@ -45,6 +46,23 @@ class SignalFields(TypedDict):
     dropped_signals: dict[str, int]
 
 
+class Departures:
+    """The ticks at which signals end because their board has left."""
+
+    def __init__(self) -> None:
+        self.ticks: defaultdict[int, dict[int, int]] = defaultdict(dict)
+        """By board, the first tick without each incarnation that has left."""
+        self._incarnations: dict[int, int] = {}
+
+    def add(self, events: Iterable[tuple[int, Event]]) -> None:
+        """Process the next events."""
+        for tick, event in events:
+            if isinstance(event, Admission):
+                self._incarnations[event.board] = event.incarnation
+            elif isinstance(event, AnyDeparture):
+                self.ticks[event.board].setdefault(self._incarnations.get(event.board, 0), tick)
+
+
 class SignalColumns:
     """Collects the signals of all boards, for a trajectory that begins at `start_tick`."""
 
@@ -74,9 +92,11 @@ class SignalColumns:
         """Return the signals of the first `ticks` ticks. Further reports leave them unchanged."""
         found = SignalFields(signals={}, dropped_signals={})
         span = range(self._start_tick, self._start_tick + ticks)
+        departures = Departures()
+        departures.add(events if self._samples else ())
         for board, samples in sorted(self._samples.items()):
             joint = self._joints[board]
-            for name, signal in samples.per_tick(span, _departures(events, board)).items():
+            for name, signal in samples.per_tick(span, departures.ticks[board]).items():
                 found["signals"][f"{joint}.{name}"] = signal
             found["dropped_signals"][joint] = samples.dropped
         return found
@@ -164,14 +184,3 @@ def _batches(reports: Sequence[Signals]) -> Iterator[SignalRows]:
         first, ticks = batch[0], [report.tick for report in batch]
         values = array("d", chain.from_iterable(report.values for report in batch))
         yield SignalRows(first.incarnation, first.sequence, first.names, ticks, values.tobytes())
-
-
-def _departures(events: Events, board: int) -> dict[int, int]:
-    """Return the first tick without each incarnation of a board that has left."""
-    found, incarnation = dict[int, int](), 0
-    for tick, event in events:
-        if isinstance(event, Admission) and event.board == board:
-            incarnation = event.incarnation
-        elif isinstance(event, AnyDeparture) and event.board == board:
-            found.setdefault(incarnation, tick)
-    return found

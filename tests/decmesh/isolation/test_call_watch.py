@@ -11,6 +11,7 @@ import pytest
 from decmesh.isolation import call_watch, forks
 from decmesh.isolation.workers import LocalPool, never
 from module_agent.custom.calls import CallCounter
+from protocol.process import suspension
 from tests.cores import allow_forks
 from tests.decmesh.isolation.tasks import call_custom, custom_file
 from tests.system.rig import alive, eventually
@@ -95,7 +96,7 @@ def test_an_overdue_pool_drops_a_hung_constructor(tmp_path):
 def polled(monkeypatch):
     """Return a function that polls a watch once per call number, with a given time in between."""
     watch, clock = call_watch.CallWatch(set()), SimpleNamespace(now_s=0.0)
-    monkeypatch.setattr(call_watch, "time", SimpleNamespace(monotonic=lambda: clock.now_s))
+    monkeypatch.setattr(suspension, "time", SimpleNamespace(monotonic=lambda: clock.now_s))
 
     def poll(calls, step_s=0.02, pid=None, file="mine.py"):
         monkeypatch.setattr(watch, "_stack", lambda _pid: [call_watch.Frame(file, 1, "vote")])

@@ -4,9 +4,10 @@ import os
 import random
 from itertools import combinations, pairwise, permutations
 
+import numpy as np
 import pytest
 
-from protocol.robot.network import Link, Network
+from protocol.robot.network import Link, Network, reached_among
 from protocol.robot.structure import GROUND, Structure
 
 
@@ -42,3 +43,16 @@ def test_a_random_network_agrees_with_brute_force(seed: int) -> None:
         assert (route[0], route[-1], len(route) - 1) == (*link, cut[link][link])
         assert {(min(hop), max(hop)) for hop in pairwise(route)} <= links - {link}
         assert network.detours[link[::-1]] == route[::-1]
+
+
+def test_reached_boards_match_the_transitive_closure():
+    for rng in map(random.Random, range(200)):
+        order = rng.sample(range(7), 7)
+        sources, boards = order[: rng.randrange(3)], order[3:]
+        links = [(a, b) for a in order for b in order if a != b and rng.random() < 0.25]
+        hop = np.eye(7, dtype=bool)
+        for sender, receiver in links:
+            hop[sender, receiver] = receiver in boards
+        closure = np.linalg.matrix_power(hop, 7)
+        expected = {board for board in boards if closure[sources, board].any()}
+        assert reached_among({*boards}, {*sources}, links) == expected

@@ -24,6 +24,7 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.stability.election_network import loss_rate
 from protocol.robot.event_text import Pair
 from protocol.robot.events import LinkParameters
+from protocol.robot.network import reached_among
 from protocol.robot.structure import all_pairs
 
 FINAL_ELECTIONS = 20
@@ -82,13 +83,9 @@ def _final_link_faults(run: Trajectory) -> dict[Pair, tuple[int, LinkParameters]
 def _divides(run: Trajectory, dead: Collection[Pair], members: list[int]) -> bool:
     """Return whether some member has no route to another one."""
     alive = [pair for pair in all_pairs(run.scenario.adjacency) if pair not in dead]
-    for links in (alive, [(receiver, sender) for sender, receiver in alive]):
-        reached, others = set(members[:1]), set(members[1:])
-        while found := {end for start, end in links if start in reached and end in others}:
-            reached, others = reached | found, others - found
-        if others:
-            return True
-    return False
+    backwards = [(receiver, sender) for sender, receiver in alive]
+    first, others = set(members[:1]), set(members[1:])
+    return any(reached_among(others, first, links) != others for links in (alive, backwards))
 
 
 def _final_elections_failed(epochs: Epochs, since_tick: int) -> bool:
