@@ -120,9 +120,16 @@ class Linkage(ABC):
         is_tree, inertias = self._solver_constants()
         rows = [
             SegmentRow(
-                *(self.structure.parents[i], segment.mass_kg, segment.length_m, segment.com_m),
-                *(segment.inertia_kg_m2, segment.com_forward_m, segment.armature_kg_m2),
-                *(self.moments_kg_m[i], self.ahead_kg_m[i], inertias[i]),
+                parent=self.structure.parents[i],
+                mass_kg=segment.mass_kg,
+                length_m=segment.length_m,
+                com_m=segment.com_m,
+                inertia_kg_m2=segment.inertia_kg_m2,
+                com_forward_m=segment.com_forward_m,
+                armature_kg_m2=segment.armature_kg_m2,
+                moment_kg_m=self.moments_kg_m[i],
+                ahead_kg_m=self.ahead_kg_m[i],
+                solver_inertia_kg_m2=inertias[i],
             )
             for i, segment in enumerate(self.segments)
         ]

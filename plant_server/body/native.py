@@ -141,17 +141,17 @@ def _body_tables(engine: Engine) -> BodyTables:
     flags = body.fallen, body.diverged, body.tipping
     status = Status(*body.force_plate(0), *flags, 0, len(body.loads.contacts))
     return BodyTables(
-        pack(Status, [status]),
-        array("d", body.angles_rad),
-        array("d", body.rates_rad_s),
-        array("d", body.torques_nm),
-        array("d", body.rotors_nm),
-        array("d", (*body.support, body.support is not LEVEL)),
-        bytearray(engine.braked),
-        pack(JointRow, engine.joints),
-        pack(Spring, engine.springs),
-        pack(Spring, [body._springs.get(i, NO_SPRING) for i in range(body.chain.size)]),
-        array("q", body._springs),
+        status=pack(Status, [status]),
+        angles_rad=array("d", body.angles_rad),
+        rates_rad_s=array("d", body.rates_rad_s),
+        torques_nm=array("d", body.torques_nm),
+        rotors_nm=array("d", body.rotors_nm),
+        support=array("d", (*body.support, body.support is not LEVEL)),
+        braked=bytearray(engine.braked),
+        joints=pack(JointRow, engine.joints),
+        springs=pack(Spring, engine.springs),
+        passives=pack(Spring, [body._springs.get(i, NO_SPRING) for i in range(body.chain.size)]),
+        passive_joints=array("q", body._springs),
     )
 
 

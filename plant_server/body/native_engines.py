@@ -172,11 +172,15 @@ class FreeEngine(_MujocoEngine):
         ankle = AnkleRow(sole.ahead_m, sole.behind_m, body._loaded, *body._ankle_m_s2)
         motions = map(FreeJointRow, body._coordinates, model.segments, *body._in_space)
         self.tables = FreeTables(
-            pack(FootState, [body.foot]),
-            pack(AnkleRow, [ankle]),
-            pack(FreeJointRow, motions),
-            *(model.positions, model.rates, model.accelerations),
-            *(model.forces, model.reactions, model.wrenches),
+            foot=pack(FootState, [body.foot]),
+            ankle=pack(AnkleRow, [ankle]),
+            joints=pack(FreeJointRow, motions),
+            positions=model.positions,
+            rates=model.rates,
+            accelerations=model.accelerations,
+            forces=model.forces,
+            reactions=model.reactions,
+            wrenches=model.wrenches,
         )
 
     def memo(self, support: "array[float]") -> MemoTables:
@@ -205,15 +209,22 @@ class BipedEngine(_MujocoEngine):
         self.body, model = body, body.model
         self.model_methods = (model.step,)
         self.tables = BipedTables(
-            array("d", body.stance.row),
-            array("q", [body._loaded]),
-            pack(FreeJointRow, [FreeJointRow(i, 0, 0.0, 0.0, 0.0) for i in body._coordinates]),
-            array("q", [body._imus.get(board, 0) for board in range(body.chain.size)]),
-            pack(LoadShare, model.load_shares),
-            array("d", chain.from_iterable(body._places_m)),
-            *(model.positions, model.rates, model.forces),
-            *(model.wrenches, model.readings, model.corners_m, model.rotations),
-            pack(SegmentFrame, model.segment_frames),
+            stance=array("d", body.stance.row),
+            loaded=array("q", [body._loaded]),
+            joints=pack(
+                FreeJointRow, [FreeJointRow(i, 0, 0.0, 0.0, 0.0) for i in body._coordinates]
+            ),
+            imus=array("q", [body._imus.get(board, 0) for board in range(body.chain.size)]),
+            load_shares=pack(LoadShare, model.load_shares),
+            places_m=array("d", chain.from_iterable(body._places_m)),
+            positions=model.positions,
+            rates=model.rates,
+            forces=model.forces,
+            wrenches=model.wrenches,
+            readings=model.readings,
+            corners_m=model.corners_m,
+            rotations=model.rotations,
+            segment_frames=pack(SegmentFrame, model.segment_frames),
         )
 
     def memo(self, _support: "array[float]") -> MemoTables | None:

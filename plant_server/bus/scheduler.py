@@ -284,16 +284,19 @@ class _Arbiter:
                 queues.append(QueuedFrame(frame.size_bytes, frame.ready_ns, sent))
             queues += [QueuedFrame()] * (QUEUE_PLACES - len(queue))
         background = self._background or PeriodicInterval(0, 0, 0)
+        slot = self._slot or PeriodicInterval(0, 0, 0)
         state = ArbiterState(
-            self._index,
-            link_start,
-            link_start + len(self.queues),
-            min(background.period_ns, EXPORTED_NEVER_NS),
-            background.length_ns,
-            *(self._slot or PeriodicInterval(0, 0, 0)),
-            self._now_ns,
-            self._free_ns,
-            min(self._background_ns, EXPORTED_NEVER_NS),
+            line=self._index,
+            link_start=link_start,
+            link_stop=link_start + len(self.queues),
+            background_period_ns=min(background.period_ns, EXPORTED_NEVER_NS),
+            background_length_ns=background.length_ns,
+            slot_first_ns=slot.first_ns,
+            slot_period_ns=slot.period_ns,
+            slot_length_ns=slot.length_ns,
+            now_ns=self._now_ns,
+            free_ns=self._free_ns,
+            background_ns=min(self._background_ns, EXPORTED_NEVER_NS),
         )
         if self._ending is None:
             return state
@@ -390,8 +393,19 @@ class UserArbiter(_Arbiter):
             frames.append((self._ending.frame, True))
         background = self._background or PeriodicInterval(0, 0, 0)
         period_ns = min(background.period_ns, EXPORTED_NEVER_NS)
-        times = self._now_ns, self._free_ns, min(self._background_ns, EXPORTED_NEVER_NS)
-        state = ArbiterState(self._index, 0, 0, period_ns, background.length_ns, 0, 0, 0, *times)
+        state = ArbiterState(
+            line=self._index,
+            link_start=0,
+            link_stop=0,
+            background_period_ns=period_ns,
+            background_length_ns=background.length_ns,
+            slot_first_ns=0,
+            slot_period_ns=0,
+            slot_length_ns=0,
+            now_ns=self._now_ns,
+            free_ns=self._free_ns,
+            background_ns=min(self._background_ns, EXPORTED_NEVER_NS),
+        )
         return state, frames
 
     def import_user_state(self, state: ArbiterState, frames: UserLineFrames) -> None:

@@ -58,15 +58,15 @@ def export_plant(plant: Plant, cables: bytearray, *, is_open: bool) -> PlantTabl
     motors, sole = plant.actuators.export_state()
     sensors = plant.sensors.export_state()
     return PlantTables(
-        pack(PlantProgress, [progress._replace(is_open=is_open)]),
-        cables,
-        pack(JointState, joints),
-        pack(MotorState, motors),
-        pack(SoleState, [sole]),
-        pack(BoardSensors, sensors.boards),
-        pack(ReadingNoise, sensors.noises),
-        pack(ReadingFault, sensors.faults),
-        bytearray(sensors.fault_memory),
+        progress=pack(PlantProgress, [progress._replace(is_open=is_open)]),
+        cables=cables,
+        joints=pack(JointState, joints),
+        motors=pack(MotorState, motors),
+        sole=pack(SoleState, [sole]),
+        sensors=pack(BoardSensors, sensors.boards),
+        noises=pack(ReadingNoise, sensors.noises),
+        faults=pack(ReadingFault, sensors.faults),
+        fault_memory=bytearray(sensors.fault_memory),
     )
 
 

@@ -65,15 +65,15 @@ def _field(name: str, hint: Any, meta: Meta) -> Field:
         if get_origin(hint) is Annotated:  # The elements have their own bounds.
             hint, bounds = get_args(hint)
     return Field(
-        name,
-        hint,
-        repeats,
-        meta.description or "",
-        extra.get("unit", ""),
-        bounds.ge,
-        bounds.le,
-        extra.get("difference", False),
-        meta.max_length,
+        name=name,
+        type=hint,
+        repeats=repeats,
+        meaning=meta.description or "",
+        unit=extra.get("unit", ""),
+        ge=bounds.ge,
+        le=bounds.le,
+        difference=extra.get("difference", False),
+        max_length=meta.max_length,
     )
 
 

@@ -129,7 +129,17 @@ def decode_trace_message(payload: bytes) -> Trace | HeardFrame:
 
 
 def _start(links: int) -> TickTrace:
-    return TickTrace(0, 0, 0, 0, 0, 0, 0, 0, (TakenFrames(0, 0),) * links)
+    return TickTrace(
+        slot=0,
+        woke_us=0,
+        late_us=0,
+        busy_us=0,
+        phase_us=0,
+        seen_tick=0,
+        skipped=0,
+        marks=0,
+        taken=(TakenFrames(0, 0),) * links,
+    )
 
 
 def _difference(current: TickTrace, previous: TickTrace) -> TickTrace:

@@ -80,7 +80,15 @@ def stress(
         longest, claims = in_key_unit("longest_s", longest_s), _claims(tolerate)
         patterns = tuple(map(str, _texts(rows) if isinstance(rows, Iterable) else [rows]))
         options = StressOptions(
-            runs, _kinds(allow), longest, only, faults, push_n, random, claims, patterns
+            runs=runs,
+            allow=_kinds(allow),
+            longest_s=longest,
+            only=only,
+            faults=faults,
+            push_n=push_n,
+            random=random,
+            claims=claims,
+            rows=patterns,
         )
         return _run(_noted_test(validated, options), out, scheduler, workers, time_s)
 

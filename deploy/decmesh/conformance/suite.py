@@ -20,8 +20,12 @@ from protocol.robot.scenario import Scenario
 
 ROLES = list(Role)
 TIMING = Clause(
-    "timing", 0, "the p99 torque response time is at most --within", nominal, Role.SMALLEST
-)  # fmt: skip
+    name="timing",
+    section=0,
+    rule="the p99 torque response time is at most --within",
+    builder=nominal,
+    role=Role.SMALLEST,
+)
 
 
 class ResponseTimes(NamedTuple):

@@ -217,9 +217,17 @@ def _draw_link(axes: Axes, link: LinkView, sender: PointM, receiver: PointM) -> 
     if link.spare:  # Both directions pass the boards on the side that has no labels.
         bend = (-0.55 if receiver[1] > sender[1] else 0.7) * (-1.0 if sender[0] < 0.0 else 1.0)
     arrow = FancyArrowPatch(
-        sender, receiver, connectionstyle=f"arc3,rad={bend}", arrowstyle="->",
-        color=colour, linestyle=line, shrinkA=9, shrinkB=9, mutation_scale=8, zorder=2,
-    )  # fmt: skip
+        sender,
+        receiver,
+        connectionstyle=f"arc3,rad={bend}",
+        arrowstyle="->",
+        color=colour,
+        linestyle=line,
+        shrinkA=9,
+        shrinkB=9,
+        mutation_scale=8,
+        zorder=2,
+    )
     axes.add_patch(arrow)
 
 

@@ -25,7 +25,22 @@ from protocol.wire.link_frame import NO_EPOCH, NO_TICK
 
 TICKS_MIN, TICKS_MAX, FRAMES_MAX = 200, 1000, 20_000
 LATE_TICKS_MAX = 2 * AGE_TICKS_MAX
-_ANSWER = TorqueFrame(0, 1, NO_TICK, 0.0, 0, 0, 0.0, NO_EPOCH, 0, 0.0, -1, 0, 0, ())
+_ANSWER = TorqueFrame(
+    run_id=0,
+    incarnation=1,
+    tick=NO_TICK,
+    torque_nm=0.0,
+    state=0,
+    enabled=0,
+    controlled_rad=0.0,
+    epoch=NO_EPOCH,
+    round=0,
+    urgency=0.0,
+    candidate=-1,
+    counter=0,
+    counted=0,
+    links=(),
+)
 """The bus reads only the incarnation and the links of a torque frame."""
 _Simulation = tuple[RobotBus, dict[Link, set[int]]]
 _latest_simulation: dict[str, _Simulation] = {}

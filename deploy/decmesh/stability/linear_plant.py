@@ -99,16 +99,16 @@ def linear_plant(scenario: Scenario) -> LinearPlant:
             controlled_rates[i] = joint_rates[i]
     _, up_kg_m = _supported_moments_kg_m(boards, segments_rad)
     return LinearPlant(
-        step,
-        torques,
-        gradient @ to_segments @ angles,
-        controlled_rates,
-        to_segments @ angles,
-        segment_rates,
-        sway @ to_segments @ angles,
-        joint_rates,
-        sway,
-        float(up_kg_m[0]) / sum(board.link.mass_kg for board in boards),
+        step=step,
+        torques=torques,
+        controlled=gradient @ to_segments @ angles,
+        controlled_rates=controlled_rates,
+        segments=to_segments @ angles,
+        segment_rates=segment_rates,
+        sways=sway @ to_segments @ angles,
+        joint_rates=joint_rates,
+        sway_gradient=sway,
+        com_height_m=float(up_kg_m[0]) / sum(board.link.mass_kg for board in boards),
     )
 
 

@@ -92,7 +92,15 @@ def compile_robot(
         report_long_keys(sizes, model, notes)
     meshes, unpowered = {site.id: mesh for site, mesh in sites}, urdf.unpowered(root)
     return CompiledRobot(
-        model, data, inertias, has_loops, has_unread, unpowered, meshes, key_size, invalid_nm
+        model=model,
+        data=data,
+        inertias=inertias,
+        has_loops=has_loops,
+        has_unread_actuators=has_unread,
+        unpowered=unpowered,
+        meshes=meshes,
+        key_size=key_size,
+        invalid_efforts_nm=invalid_nm,
     )
 
 

@@ -154,17 +154,17 @@ def read(
     )
     feet = foot_shapes(robot, legs or (), frame, notes, warnings)
     return RobotModel(
-        tuple(_bodies(robot, frame, feet)),
-        tuple(joints),
-        notes.lines(),
-        warnings.lines(),
-        tuple(leg.bodies[0] for leg in legs or ()),
-        robot.has_loops,
-        frame.note,
-        geometry_of(robot, frame, feet),
-        keyframe,
-        tuple(motors),
-        robot,
+        bodies=tuple(_bodies(robot, frame, feet)),
+        joints=tuple(joints),
+        notes=notes.lines(),
+        warnings=warnings.lines(),
+        legs=tuple(leg.bodies[0] for leg in legs or ()),
+        has_loops=robot.has_loops,
+        orientation=frame.note,
+        geometry=geometry_of(robot, frame, feet),
+        keyframe=keyframe,
+        motors=tuple(motors),
+        compiled=robot,
         has_couplings=COUPLED in notes,
     )
 

@@ -56,9 +56,14 @@ def cumulative(runs: Sequence[Run], requirements: Sequence[Requirement] = ()) ->
     height_in = TOP_IN + PANEL_IN + AXIS_IN + legend_in
     figure = Figure(figsize=(WIDTH_IN, height_in), dpi=DOTS_PER_INCH)
     grid = figure.add_gridspec(
-        1, len(panels), left=LEFT_IN / WIDTH_IN, right=1.0 - RIGHT_IN / WIDTH_IN, wspace=0.12,
-        bottom=(AXIS_IN + legend_in) / height_in, top=1.0 - TOP_IN / height_in,
-    )  # fmt: skip
+        1,
+        len(panels),
+        left=LEFT_IN / WIDTH_IN,
+        right=1.0 - RIGHT_IN / WIDTH_IN,
+        wspace=0.12,
+        bottom=(AXIS_IN + legend_in) / height_in,
+        top=1.0 - TOP_IN / height_in,
+    )
     styles = [_style(index, len(runs)) for index in range(len(runs))]
     for column, (name, series) in enumerate(panels.items()):
         axes = figure.add_subplot(grid[column])

@@ -305,15 +305,28 @@ def ranges(
     for name, marker, face in (("p50", "o", INK), ("p90", "s", "0.55"), ("p99", "D", "white")):
         values = [getattr(distribution, name) for _name, distribution in rows]
         axes.plot(
-            values, range(len(rows)), marker, markersize=3.4, markeredgecolor=INK,
-            markerfacecolor=face, markeredgewidth=0.6, linestyle="none", label=name,
-        )  # fmt: skip
+            values,
+            range(len(rows)),
+            marker,
+            markersize=3.4,
+            markeredgecolor=INK,
+            markerfacecolor=face,
+            markeredgewidth=0.6,
+            linestyle="none",
+            label=name,
+        )
     maxima = [distribution.maximum for _name, distribution in rows]
     axes.plot(maxima, range(len(rows)), "|", color=INK, markersize=5.0, label="max")
-    add_legend(axes,
-        loc="lower right", bbox_to_anchor=(1.0, 1.0), ncols=4, borderaxespad=0.0,
-        handletextpad=0.2, columnspacing=1.0, handlelength=1.0,
-    )  # fmt: skip
+    add_legend(
+        axes,
+        loc="lower right",
+        bbox_to_anchor=(1.0, 1.0),
+        ncols=4,
+        borderaxespad=0.0,
+        handletextpad=0.2,
+        columnspacing=1.0,
+        handlelength=1.0,
+    )
     log_ms_axis(axes, limits_ms)
     axes.set_ylim(-0.6, len(rows) - 0.4)
     axes.grid(visible=True, axis="x", color=PALE, linewidth=0.4)
@@ -339,11 +352,17 @@ def deliveries(rows: Mapping[str, LinkCounts]) -> Figure:
         left += share
     axes.set_xlim(0.0, 1.0)
     axes.xaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
-    add_legend(figure,
+    add_legend(
+        figure,
         *legend_entries(axes),
-        loc="upper left", bbox_to_anchor=(0.01, 1.0), ncols=max(columns, 1), borderaxespad=0.0,
-        handlelength=1.0, handletextpad=0.4, columnspacing=1.0,
-    )  # fmt: skip
+        loc="upper left",
+        bbox_to_anchor=(0.01, 1.0),
+        ncols=max(columns, 1),
+        borderaxespad=0.0,
+        handlelength=1.0,
+        handletextpad=0.4,
+        columnspacing=1.0,
+    )
     axes.set_xlabel("Frames sent")
     return figure
 

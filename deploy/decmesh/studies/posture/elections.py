@@ -146,25 +146,25 @@ def _compare_group(
     case, failed = runs[0].case, sum(run.failure is not None for run in runs)
     assert case.period_s is not None, "it is of a run with elections"
     return ElectionSway(
-        case.period_s,
-        case.loss,
-        angle,
-        len(runs),
-        len(runs) - len(measured) - failed,
-        _spread([result.sway.rms_deg / baseline_sway.rms_deg for result in measured]),
-        _spread(
+        period_s=case.period_s,
+        loss=case.loss,
+        angle=angle,
+        runs=len(runs),
+        fell=len(runs) - len(measured) - failed,
+        rms_share=_spread([result.sway.rms_deg / baseline_sway.rms_deg for result in measured]),
+        apart=_spread(
             [
                 float(np.linalg.norm(result.response.response - baseline.response) / size)
                 for result in measured
             ]
         ),
-        _spread(
+        coherence_share=_spread(
             [
                 float(result.response.coherence.mean() / baseline.coherence.mean())
                 for result in measured
             ]
         ),
-        failed,
+        failed=failed,
     )
 
 

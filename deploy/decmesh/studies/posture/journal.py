@@ -65,16 +65,16 @@ def _decode_step(case: PostureCase, entry: Entry) -> StepResult:
     response = convert(entry["response"], StepResponse | None)
     ending, verdicts, failure = stored_status(StoredRun(case.resolved), entry)
     return StepResult(
-        case,
-        motion,
-        ending,
-        times_s,
-        support,
-        output,
-        response,
-        entry["state_sha256"],
-        verdicts,
-        failure,
+        case=case,
+        motion=motion,
+        ending=ending,
+        times_s=times_s,
+        support=support,
+        output=output,
+        response=response,
+        state_sha256=entry["state_sha256"],
+        verdicts=verdicts,
+        failure=failure,
     )
 
 

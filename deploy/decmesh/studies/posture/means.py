@@ -67,16 +67,16 @@ def means(results: Iterable[PostureResult], likeness: HumanLikeness) -> Iterator
         names = measured[0].angles if measured else ()
         failed = sum(run.failure is not None for run in runs)
         yield PostureMean(
-            scenario,
-            body,
-            runs[0].excitation,
-            runs[0].cycles,
-            len(runs),
-            len(runs) - len(measured) - failed,
-            {name: _mean([run.angles[name] for run in measured]) for name in names},
-            _average(paths),
-            _average(scores),
-            failed,
+            scenario=scenario,
+            body=body,
+            excitation=runs[0].excitation,
+            cycles=runs[0].cycles,
+            runs=len(runs),
+            fell=len(runs) - len(measured) - failed,
+            angles={name: _mean([run.angles[name] for run in measured]) for name in names},
+            path_mm_s=_average(paths),
+            score=_average(scores),
+            failed=failed,
         )
 
 

@@ -117,16 +117,16 @@ def analyse_run(case: PostureCase, run: Trajectory) -> StepResult:
     responds = status.ending == COMPLETE and output[-1] > RESPONSE_MIN * abs(motion.size)
     response = step_response(times_s, output) if responds else None
     return StepResult(
-        case,
-        motion,
-        status.ending,
-        times_s,
-        support,
-        output,
-        response,
-        run.state_sha256,
-        status.verdicts,
-        status.failure,
+        case=case,
+        motion=motion,
+        ending=status.ending,
+        times_s=times_s,
+        support=support,
+        output=output,
+        response=response,
+        state_sha256=run.state_sha256,
+        verdicts=status.verdicts,
+        failure=status.failure,
     )
 
 

@@ -171,16 +171,16 @@ def analyse_run(case: PostureCase, run: Trajectory) -> PostureResult:
     is_measurable = status.ending == COMPLETE and cycles >= CYCLES_MIN
     angles, path = _analyse_angles(run, periodic, cycles) if is_measurable else ({}, None)
     return PostureResult(
-        case,
-        periodic,
-        max(0, cycles - 1),
-        status.ending,
-        analysis.ended_s,
-        angles,
-        path,
-        run.state_sha256,
-        status.verdicts,
-        status.failure,
+        case=case,
+        excitation=periodic,
+        cycles=max(0, cycles - 1),
+        ending=status.ending,
+        ended_s=analysis.ended_s,
+        angles=angles,
+        path_mm_s=path,
+        state_sha256=run.state_sha256,
+        verdicts=status.verdicts,
+        failure=status.failure,
     )
 
 

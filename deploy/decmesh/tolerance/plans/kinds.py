@@ -36,25 +36,45 @@ class Part:
 
 
 LINK = Part(
-    name="link", is_protected=True, has_ending_command=True,
-    removes_board=False, disturbs=False, lengthens_follow_up=False,
-)  # fmt: skip
+    name="link",
+    is_protected=True,
+    has_ending_command=True,
+    removes_board=False,
+    disturbs=False,
+    lengthens_follow_up=False,
+)
 BOARD = Part(
-    name="board", is_protected=False, has_ending_command=True,
-    removes_board=True, disturbs=False, lengthens_follow_up=True,
-)  # fmt: skip
+    name="board",
+    is_protected=False,
+    has_ending_command=True,
+    removes_board=True,
+    disturbs=False,
+    lengthens_follow_up=True,
+)
 SENSOR = Part(
-    name="sensor", is_protected=True, has_ending_command=False,
-    removes_board=False, disturbs=True, lengthens_follow_up=False,
-)  # fmt: skip
+    name="sensor",
+    is_protected=True,
+    has_ending_command=False,
+    removes_board=False,
+    disturbs=True,
+    lengthens_follow_up=False,
+)
 MOTOR = Part(
-    name="motor", is_protected=True, has_ending_command=False,
-    removes_board=False, disturbs=False, lengthens_follow_up=True,
-)  # fmt: skip
+    name="motor",
+    is_protected=True,
+    has_ending_command=False,
+    removes_board=False,
+    disturbs=False,
+    lengthens_follow_up=True,
+)
 SEGMENT = Part(
-    name="segment", is_protected=False, has_ending_command=False,
-    removes_board=False, disturbs=True, lengthens_follow_up=False,
-)  # fmt: skip
+    name="segment",
+    is_protected=False,
+    has_ending_command=False,
+    removes_board=False,
+    disturbs=True,
+    lengthens_follow_up=False,
+)
 
 
 @dataclass(frozen=True, kw_only=True)
