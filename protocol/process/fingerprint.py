@@ -5,7 +5,14 @@ fingerprints prove that two machines differ; equal ones do not prove that they a
 
 `libm_fingerprint` has one checksum per function, so each process reports only those that it uses.
 `fingerprint` is one hash of fewer functions, and is all that recordings of 0.1.0 contain.
-`deploy/docs/reference/execution.md` specifies the format.
+
+A checksum is the CRC-32, in eight lower-case hex digits, of 8,192 results as little-endian
+binary64. External boards compute it too, so its arguments must not change:
+
+    x[n] = ((n * 0x9E3779B97F4A7C15 mod 2^64) >> 11) * 2^-51 - 2        n = 0 ... 8191
+
+`log` and `fourth_root` take the absolute value of x[n]; `atan2` and `hypot` take x[n] and
+x[8191 - n]. With libm, `square` and `fourth_root` call `pow`.
 """
 
 import math
