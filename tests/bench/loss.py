@@ -1,6 +1,6 @@
 """Real against modelled loss on the links between boards, in realtime at 100 Hz.
 
-    sudo .venv/bin/python -m tests.bench.loss --figure deploy/docs/images/real-loss.png
+    sudo .venv/bin/python -m tests.bench.loss --figure real-loss.png
 
 All runs use network namespaces. Modelled loss runs over datagrams on cables without loss.
 """
