@@ -171,9 +171,9 @@ def _passing_test(name: str, stride: str, *settings: str) -> dict[str, float]:
     return {"cpu_s": _children_cpu_s()}
 
 
-def _retain_freed_memory() -> None:
+def _allocator() -> Any:
     package = "isolation" if find_spec("decmesh.isolation") else "launch"
-    import_module(f"decmesh.{package}.allocator").retain_freed_memory()
+    return import_module(f"decmesh.{package}.allocator")
 
 
 def _stress_sample(name: str, engine: str, count: str) -> dict[str, float]:
@@ -183,7 +183,7 @@ def _stress_sample(name: str, engine: str, count: str) -> dict[str, float]:
         import_module(f"decmesh.tolerance.{module if has_folders else module.partition('.')[2]}")
         for module in ("plans.faults", "trials.runner", "plans.subject", "trials.trial")
     )
-    _retain_freed_memory()
+    _allocator().retain_freed_memory()
     source = import_module("decmesh.scenario.reading").read_scenario(name)
     source.tree["run"].update({"engine": engine} if engine else {})
     if "body" in source.tree and find_spec("protocol.robot.leg_rules"):
@@ -234,8 +234,8 @@ def _claim_trials(name: str, count: str, *settings: str) -> dict[str, float]:
         import_module(f"decmesh.tolerance.{module}")
         for module in ("plans.faults", "trials.runner", "plans.subject")
     )
-    msgspec = import_module("msgspec")
-    _retain_freed_memory()
+    allocator, msgspec = _allocator(), import_module("msgspec")
+    allocator.retain_freed_memory()
     source = import_module("decmesh.scenario.reading").read_scenario(name)
     import_module("decmesh.scenario.load").resolved(source, settings)  # It edits the tables.
     subject, random, stored = subjects.Subject(source, 0.02), Random(1), []
