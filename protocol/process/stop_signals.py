@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from traceback import walk_stack
 from types import FrameType
 
 from protocol.process.exit_codes import ExitCode
@@ -81,7 +82,11 @@ def stop_on_signals() -> None:
     finaliser or callback, where Python would only print it, the signal is sent again.
     """
 
-    def stop(_number: int, _frame: FrameType | None) -> None:
+    def stop(_number: int, frame: FrameType | None) -> None:
+        # On a busy host, the repeat can arrive before the hook has returned, and be lost there.
+        if any(each.f_code is repeat_lost_stop.__code__ for each, _ in walk_stack(frame)):
+            _stop_later()
+            return
         ignore_signals()
         signals_deferred.stop()
 
@@ -92,12 +97,16 @@ def stop_on_signals() -> None:
             previous_hook(unraisable)
             return
         _install_handler(stop)
-        timer = threading.Timer(REPEAT_AFTER_S, os.kill, (os.getpid(), signal.SIGTERM))
-        timer.daemon = True
-        timer.start()
+        _stop_later()
 
     sys.unraisablehook = repeat_lost_stop
     _install_handler(stop)
+
+
+def _stop_later() -> None:
+    timer = threading.Timer(REPEAT_AFTER_S, os.kill, (os.getpid(), signal.SIGTERM))
+    timer.daemon = True
+    timer.start()
 
 
 def exit_on_signal(on_exit: Callable[[], None]) -> None:

@@ -29,6 +29,16 @@ with restarted_when_stuck(0.2 if first else 60.0):
 print("joined", *sys.argv[2:])
 """
 
+STALLED_ONCE = """
+import threading
+
+def start_and_stall(timer):
+    del threading.Timer.start
+    timer.start()
+    timer.join()
+
+threading.Timer.start = start_and_stall
+"""
 LOST_ONCE = """
 import signal, time, weakref
 from protocol.process.stop_signals import StoppedError, stop_on_signals
@@ -106,9 +116,9 @@ def test_process_stuck_at_start_up_restarts(tmp_path: Path) -> None:
     assert "restarting" in process.stderr
 
 
-def test_stop_in_a_callback_is_neither_lost_nor_printed() -> None:
+@pytest.mark.parametrize("set_up", ["", STALLED_ONCE], ids=["prompt", "stalled"])
+def test_stop_in_a_callback_is_neither_lost_nor_printed(set_up: str) -> None:
     """A weak reference's callback cannot propagate exceptions."""
-    process = subprocess.run(
-        [sys.executable, "-c", LOST_ONCE], capture_output=True, text=True, timeout=50, check=True
-    )
+    command = [sys.executable, "-c", set_up + LOST_ONCE]
+    process = subprocess.run(command, capture_output=True, text=True, timeout=50, check=True)
     assert (process.stdout, process.stderr) == ("stopped\n", "")
