@@ -3,7 +3,6 @@
 Arrays are recognised by their interface, so a board imports no array library.
 """
 
-from math import prod
 from numbers import Real
 from typing import Any
 
@@ -11,7 +10,7 @@ from typing import Any
 def unwrapped(value: Any) -> Any:
     """Return the element of an array with exactly one real element, or else the value itself."""
     shape = _shape(value)
-    if shape is None or prod(shape) != 1:
+    if shape is None or any(length != 1 for length in shape):
         return value
     element = _element(value, shape)
     return element if isinstance(element, Real) else value
@@ -22,9 +21,9 @@ def array_problem(value: Any) -> tuple[str, str] | None:
     if (shape := _shape(value)) is None:
         return None
     found = f"an array of shape {shape}"
-    if prod(shape) == 0:
+    if 0 in shape:
         return found, "it is empty, so check the slice or mask that produced it"
-    if prod(shape) > 1:
+    if any(length > 1 for length in shape):
         return found, f"select one element, as in x[{', '.join('0' * len(shape))}]"
     element = _element(value, shape)
     fix = "use x.real or abs(x)" if isinstance(element, complex) else "store a real number in it"
