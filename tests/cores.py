@@ -10,7 +10,7 @@ CORE_COUNTS = {"one-core": 1, "forked": 2}
 
 
 def allow_forks(patch: pytest.MonkeyPatch, module: str = "forks") -> None:
-    """Let a module of `isolation` fork even if an earlier test has left a thread."""
+    """Let a module of `isolation` fork even if a test of the same file has left a thread."""
     if sys.platform != "linux":
         pytest.skip("decmesh forks only on Linux")
     patch.setattr(f"decmesh.isolation.{module}.can_fork", lambda: True)
