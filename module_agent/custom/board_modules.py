@@ -4,6 +4,7 @@
    their source, because cached bytecode misses an edit within the same second.
 2. They are in `sys.modules` only while that board's code runs, and the caller's copies are hidden
    for as long. Imports inside functions, `importlib` and `pickle` therefore find the board's copy.
+   `call_boards` keeps the caller's copies hidden from one call to the next.
 3. `sys.path` is private too, so the folder of one project cannot supply a module to the next.
 4. Python, installed libraries and decmesh are shared, and are never executed again.
 5. Each copy gets the values that the calling script has assigned in its own (`assignments`).
@@ -11,7 +12,7 @@
 
 import os
 import sys
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import lru_cache
@@ -70,6 +71,20 @@ _SCANS: dict[frozenset[Path], _Scan] = {}
 """The latest scan of the caller's modules, for each set of named packages."""
 
 
+def _scan(packages: frozenset[Path]) -> _Scan:
+    scan = _SCANS.get(packages)
+    if scan is None or len(scan.modules) != len(sys.modules):
+        modules = sys.modules.copy()
+        scan = _SCANS[packages] = _Scan(modules, _user_names(modules, packages))
+    return scan
+
+
+def _user_names(names: Iterable[str], packages: frozenset[Path]) -> list[str]:
+    return [
+        name for name in names if is_user_code(name, locations_of(sys.modules.get(name)), packages)
+    ]
+
+
 class BoardModules:
     """The user's modules of one board. While `call` runs, it is also a finder of modules."""
 
@@ -104,7 +119,7 @@ class BoardModules:
         if is_installed(str(package)):
             self._packages |= {package}
         with IMPORT_STATE_LOCK:
-            if self._scan().modules != sys.modules:
+            if _scan(self._packages).modules != sys.modules:
                 del _SCANS[self._packages]
 
     def register(self, name: str, module: ModuleType) -> None:
@@ -125,7 +140,7 @@ class BoardModules:
     def call(self, function: Callable[..., T], *arguments: Any) -> T:
         """Call a function with this board's modules and search path in place."""
         with IMPORT_STATE_LOCK:
-            modules, path, scan = sys.modules, sys.path, self._scan()
+            modules, path, scan = sys.modules, sys.path, _scan(self._packages)
             hidden = {
                 name: modules[name] for name in (*scan.user_names, *self._names) if name in modules
             }
@@ -169,20 +184,10 @@ class BoardModules:
             return spec
         return None
 
-    def _scan(self) -> _Scan:
-        scan = _SCANS.get(self._packages)
-        if scan is None or len(scan.modules) != len(sys.modules):
-            modules = sys.modules.copy()
-            scan = _SCANS[self._packages] = _Scan(modules, list(filter(self._is_users, modules)))
-        return scan
-
-    def _is_users(self, name: str) -> bool:
-        return is_user_code(name, locations_of(sys.modules.get(name)), self._packages)
-
     def _adopt_modules(self, before: _Scan) -> None:
         """Keep the user's new modules, including those that were loaded without a finder."""
         new = sys.modules.keys() - before.modules.keys()
-        self._names.update(filter(self._is_users, (*new, *before.user_names)))
+        self._names.update(_user_names((*new, *before.user_names), self._packages))
         self._modules = {name: sys.modules[name] for name in self._names if name in sys.modules}
 
     def _adopt_path(self, before: list[str], callers: list[str]) -> None:
@@ -198,6 +203,30 @@ class BoardModules:
         sys.path = path
         if self in sys.meta_path:
             sys.meta_path.remove(self)
+
+
+def call_boards(function: Callable[[], T]) -> T:
+    """Call a function that makes many calls of boards' code, and runs none of the caller's.
+
+    The caller's modules are hidden once. In a large project or test suite, hiding them for each
+    call takes far longer than the call.
+    """
+    with IMPORT_STATE_LOCK:
+        modules = sys.modules
+        hidden = {name: modules[name] for name in _scan(frozenset()).user_names if name in modules}
+        if not hidden:
+            return function()
+        scans = {packages: _scan(packages) for packages in _SCANS}
+        try:
+            for name in hidden:
+                del modules[name]
+            for packages, scan in scans.items():
+                remaining = [name for name in scan.user_names if name not in hidden]
+                _SCANS[packages] = _Scan(modules.copy(), remaining)
+            return function()
+        finally:
+            modules.update(hidden)  # First, and in one step that no signal can interrupt.
+            _SCANS.update(scans)
 
 
 @contextmanager

@@ -1,21 +1,27 @@
 """Every board of every run has its own copies of the user's modules, as a new process would."""
 
 import importlib
+import operator
 import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 from random import Random
+from types import ModuleType
 
 import numpy as np
 import pytest
 
 import decmesh
+from decmesh.launch.native.choice import LOOP_AVAILABLE
 from module_agent.assembly import assemble
+from module_agent.custom.board_modules import call_boards
 from module_agent.custom.sandbox import SandboxedController
 from module_agent.firmware.controller import FaultError
 from tests.module_agent.custom_parts import write_source
 from tests.module_agent.robot import RUN, Robot, config, still, torque
+from tests.work import lines_run
 
 COUNTER = "calls = 0\ndef count():\n    global calls\n    calls += 1\n    return calls\n"
 IMPORTS = {
@@ -63,7 +69,8 @@ def project(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("form", IMPORTS)
-def test_each_board_counts_only_its_own_calls(project, form):
+@pytest.mark.parametrize("call", [operator.call, call_boards])
+def test_each_board_counts_only_its_own_calls(project, form, call):
     rng, boards, calls = Random(form), [], []
     boot(project, *IMPORTS[form]).torque_nm(None)
     before = dict(sys.modules), list(sys.path), list(sys.meta_path)
@@ -73,9 +80,33 @@ def test_each_board_counts_only_its_own_calls(project, form):
             calls.append(0)
         board = rng.randrange(len(boards))
         calls[board] += 1
-        assert boards[board].torque_nm(None) == calls[board]
+        assert call(partial(boards[board].torque_nm, None)) == calls[board]
     assert (sys.modules, sys.path, sys.meta_path) == before
     assert [sys.modules[name].calls for name in ("tally", "kit.deep", "loose.tally")] == [1] * 3
+
+
+@pytest.mark.usefixtures("project")
+def test_an_exit_during_many_calls_restores_the_callers_modules():
+    before = dict(sys.modules)
+    with pytest.raises(SystemExit):
+        call_boards(sys.exit)
+    assert sys.modules == before
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not LOOP_AVAILABLE, reason="installed without a C compiler")
+def test_the_callers_modules_add_no_work_to_a_tick(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write(tmp_path, {"my_servo.py": servo_text("", "0.0")})
+    module_count, ticks = 1000, 100
+    for number in range(module_count):
+        module = ModuleType(f"part_{number}")
+        module.__file__ = str(tmp_path / f"part_{number}.py")
+        monkeypatch.setitem(sys.modules, module.__name__, module)
+    robot = decmesh.Robot("paper", set={"controller.hip": "my_servo:Mine"})
+    robot.step(50)
+    assert lines_run(partial(robot.step, ticks)) < module_count * ticks
+    assert robot.tick == 50 + ticks
 
 
 def test_boards_in_threads_keep_their_modules(project):
@@ -152,8 +183,7 @@ def test_a_syntax_error_in_a_helper_names_only_the_users_files(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("project")
-def test_a_class_object_keeps_the_callers_modules():
+def test_a_class_object_keeps_the_callers_modules(project):
     tally = sys.modules["tally"]
 
     class Mine:
@@ -165,6 +195,10 @@ def test_a_class_object_keeps_the_callers_modules():
 
     decmesh.run("paper", set={"controller.hip": Mine, "run.duration_s": 0.01})
     assert tally.calls == 11
+    write(project, {"my_servo.py": servo_text("", "0.0")})
+    laws = {"controller.hip": Mine, "controller.knee": "my_servo:Mine"}
+    decmesh.Robot("paper", set=laws).step(100)
+    assert tally.calls == 111
 
 
 @pytest.mark.processes

@@ -12,10 +12,12 @@ The counters and rounds in the plant's `telemetry` omit the native ticks. Only t
 reads them, and it does not use this loop.
 """
 
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from decmesh.launch.native.open_tick import drop_open_tick
 from decmesh.launch.twin import Twin
+from module_agent.custom.board_modules import call_boards
 from module_agent.firmware.board_in_c import BoardInC
 from module_agent.firmware.firmware import Firmware
 from plant_server.body.native import NativeBody
@@ -152,9 +154,10 @@ class NativeLoop:
         tables = export_plant(plant, self._cables, is_open=is_open)
         bus = () if plant.bus is None else export_bus(plant.bus)
         settings = run.seed, run.tick_s, run.math.portable
-        stretch = Stretch._make(
-            loop_core.run(body.capsule, boards, tables, bus, settings, stop_tick, detail)
+        in_c = partial(
+            loop_core.run, body.capsule, boards, tables, bus, settings, stop_tick, detail
         )
+        stretch = Stretch._make(call_boards(in_c) if self._twin.has_private_modules else in_c())
         body.store()
         is_open = import_plant(plant, tables)
         if plant.bus is not None:
