@@ -12,9 +12,13 @@ from pathlib import Path
 
 import msgspec
 
+from decmesh.atomic_file import atomic_file
 from decmesh.failure import writing
+from decmesh.isolation.workers import print_note
 from decmesh.scenario.reading import read_toml
 from decmesh.tolerance.plans.stored_faults import StoredFault, last_faults
+from protocol.counts import counted
+from protocol.process.text_file import TextFileError, decode_text
 from protocol.robot.scenario import ScenarioError
 
 FILE = "failures.jsonl"
@@ -37,7 +41,7 @@ class FailureLog:
         """Load the log. An earlier release has left none, so it then starts with the `findings`."""
         self._path = out / FILE
         with writing(self._path):
-            lines = self._path.read_bytes().split(b"\n") if self._path.exists() else []
+            lines = _converted(self._path).split(b"\n") if self._path.exists() else []
         self._lines = set(lines)
         self._is_line_open = bool(lines and lines[-1])
         for file in () if lines else filter(Path.is_file, findings):
@@ -46,9 +50,17 @@ class FailureLog:
                     self.add(LoggedFailure(fault, file.name, is_extended=True))
         self.earlier: list[LoggedFailure] = []
         """The undamaged entries of earlier tests, in an order that is independent of workers."""
-        for line in sorted(self._lines):
-            with suppress(msgspec.DecodeError, ValueError, RecursionError):
+        invalid = set()
+        for line in sorted(filter(bytes.strip, self._lines)):
+            try:
                 self.earlier.append(msgspec.json.decode(line, type=LoggedFailure))
+            except (msgspec.DecodeError, ValueError, RecursionError):
+                invalid.add(line)
+        if numbers := [number for number, line in enumerate(lines, 1) if line in invalid]:
+            print_note(
+                f"note: {self._path}: skipped {counted(len(numbers), 'invalid line')} (first: line"
+                f" {numbers[0]}), so an earlier failure may go untested; repair or delete each"
+            )
 
     def add(self, failure: LoggedFailure) -> None:
         """Append an entry, unless the log has it."""
@@ -57,3 +69,16 @@ class FailureLog:
                 file.write(b"\n" * self._is_line_open + line + b"\n")
             self._lines.add(line)
             self._is_line_open = False
+
+
+def _converted(path: Path) -> bytes:
+    """Return the log in plain UTF-8. Save it so if an editor has not, because `add` appends."""
+    saved = path.read_bytes()
+    try:
+        plain = decode_text(saved).encode()
+    except TextFileError:  # Its undamaged lines still count.
+        return saved
+    if plain != saved:
+        with atomic_file(path) as file:
+            file.write(plain)
+    return plain

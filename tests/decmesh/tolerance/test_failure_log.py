@@ -67,12 +67,24 @@ def test_a_stored_fault_outlasts_another_seed_and_tick(claim: str) -> None:
     assert stored_fault(rebuilt, after.scenario) == stored
 
 
-def test_a_damaged_line_hides_no_other(tmp_path: Path) -> None:
+def test_a_damaged_line_is_reported_and_hides_no_other(tmp_path: Path, capfd) -> None:
     (tmp_path / FILE).write_bytes(b'[]\n\xff\n{"fault":{"ev')
     failure = LoggedFailure(StoredFault(link={"loss": 0.1}, seed=1))
     for _ in range(2):
         FailureLog(tmp_path, []).add(failure)
     assert FailureLog(tmp_path, []).earlier == [failure]
+    assert "3 invalid lines (first: line 1)" in capfd.readouterr().err
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_log_that_an_editor_saved_loses_no_entry(encoding: str, tmp_path: Path) -> None:
+    first, second = (LoggedFailure(StoredFault(), origin) for origin in ("hüfte-", "knie-"))
+    FailureLog(tmp_path, []).add(first)
+    file = tmp_path / FILE
+    file.write_text(file.read_text("utf-8"), encoding, newline="\r\n")
+    for failure in (first, second):
+        FailureLog(tmp_path, []).add(failure)
+    assert FailureLog(tmp_path, []).earlier == [first, second]
 
 
 def test_a_scenario_skips_the_failures_of_the_others_in_its_test(tmp_path: Path) -> None:
