@@ -45,3 +45,13 @@ def test_a_new_and_a_resumed_search_choose_rounds_that_always_agree(tmp_path):
         facts = json.loads(result.stdout)
         assert (facts["least"], facts["groups"][0]["spreads"]["agreed"]["mean"]) == (5, 1)
         assert RANKED_VALUES not in (tmp_path / "runs.csv").read_text()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [(), ("--optimise=agreed",)])
+def test_a_range_of_whole_numbers_without_a_step_gets_a_remedy_that_works(options, tmp_path):
+    study = "study", "paper", "--set=run.duration_s=0.2", "--samples=5", "--workers=1", *options
+    rejected = decmesh(*study, "--vary=election.rounds=2:12", "--out", tmp_path / "continuous")
+    remedy = rejected.stderr.split()[-1]
+    assert (rejected.returncode, remedy) == (2, "election.rounds=2:12:1")
+    assert decmesh(*study, "--vary", remedy, "--out", tmp_path / "steps").returncode == 0
