@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 
 import numpy as np
 
-from decmesh.recording.chunk import NO_FRAME, RecordChunk
+from decmesh.recording.chunk import RecordChunk
 from decmesh.tabular.columns import ColumnBuffer, Floats, Integers
 from plant_server.bus.links import BusLayout, bus_layout
 from plant_server.bus.robot_bus import LinkTally, RobotBus
@@ -16,6 +16,7 @@ from plant_server.bus.scheduler import BROADCAST, NO_LINK, Link
 from plant_server.bus.user_bus import bus_of
 from plant_server.native.bus_log import BusLog, BusTickRow, TransmissionRow
 from protocol.robot.scenario import Scenario
+from protocol.wire.frames import NO_FRAME
 from protocol.wire.user_frames import UserFrame
 
 BACKGROUND = -1

@@ -7,7 +7,6 @@ A board gets one command per tick, so a command can arrive later than its event.
 from collections.abc import Sequence
 from typing import NamedTuple, assert_never
 
-from decmesh.recording.chunk import NO_FRAME
 from plant_server.bus.links import bus_layout
 from plant_server.bus.user_bus import bus_of
 from plant_server.session.record import TickRecord
@@ -36,6 +35,7 @@ from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import READING_NAMES, ROLL, ROLL_START
 from protocol.wire.frames import (
     FRAME_BYTES_MAX,
+    NO_FRAME,
     NO_TICK,
     Neighbour,
     Observation,

@@ -10,12 +10,12 @@ from numpy.typing import NDArray
 from decmesh.launch.native.user_frames import FRAME_ROW, sent_frames
 from decmesh.recording.block_columns import BlockColumns
 from decmesh.recording.bus_history import LineIdentifiers
-from decmesh.recording.chunk import NO_FRAME
 from decmesh.tabular.columns import ColumnBuffer, Integers
 from plant_server.native.block import Block
 from plant_server.session.plant import Plant
 from plant_server.session.record import Outcome, TickRecord
 from protocol.robot.scenario import Scenario
+from protocol.wire.frames import NO_FRAME
 from protocol.wire.user_frames import USER_DATA_BYTES_MAX, UserFrame
 
 FRAME_ROW_TYPE = np.dtype(

@@ -20,27 +20,11 @@ from protocol.arithmetic.functions import ordered_sum
 from protocol.robot.bus import AGE_TICKS_MAX, BusSettings
 from protocol.robot.events import DELAY_TICKS_MAX, LinkParameters
 from protocol.robot.scenario import Scenario
-from protocol.wire.frames import LinkUse, TorqueFrame
-from protocol.wire.link_frame import NO_EPOCH, NO_TICK
+from protocol.wire.frames import NO_FRAME, LinkUse
 
 TICKS_MIN, TICKS_MAX, FRAMES_MAX = 200, 1000, 20_000
 LATE_TICKS_MAX = 2 * AGE_TICKS_MAX
-_ANSWER = TorqueFrame(
-    run_id=0,
-    incarnation=1,
-    tick=NO_TICK,
-    torque_nm=0.0,
-    state=0,
-    enabled=0,
-    controlled_rad=0.0,
-    epoch=NO_EPOCH,
-    round=0,
-    urgency=0.0,
-    candidate=-1,
-    counter=0,
-    counted=0,
-    links=(),
-)
+_ANSWER = NO_FRAME._replace(incarnation=1)
 """The bus reads only the incarnation and the links of a torque frame."""
 _Simulation = tuple[RobotBus, dict[Link, set[int]]]
 _latest_simulation: dict[str, _Simulation] = {}

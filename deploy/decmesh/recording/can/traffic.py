@@ -18,7 +18,7 @@ from decmesh.recording.can.identifiers import (
     first_identifiers,
 )
 from decmesh.recording.can.link_payloads import LinkPayloads
-from decmesh.recording.chunk import NO_FRAME, RecordChunk
+from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.reading import UNUSED, with_regenerated_links
 from decmesh.recording.replay.window import previewed
 from decmesh.recording.source import RecordSource
@@ -27,7 +27,7 @@ from plant_server.bus.links import BusLayout
 from plant_server.bus.scheduler import BACKGROUND_BYTES, BusFrame, Link, Transmission
 from plant_server.bus.user_bus import bus_of
 from protocol.robot.bus import AGE_TICKS_MAX, BusSettings
-from protocol.wire.frames import TorqueFrame
+from protocol.wire.frames import NO_FRAME, TorqueFrame
 from protocol.wire.user_frames import frame_limits
 
 LAST_FRAGMENT = 0x80

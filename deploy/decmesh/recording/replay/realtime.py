@@ -17,7 +17,7 @@ from collections.abc import Iterator, Sequence
 from itertools import takewhile
 from typing import NamedTuple, assert_never
 
-from decmesh.recording.chunk import NO_FRAME, RecordChunk
+from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.replay.custom import NotRecordedError, RecordedParts
 from decmesh.recording.replay.deviation import Deviation, on_track
 from decmesh.recording.replay.engine import ImpossibleRunError
@@ -48,6 +48,7 @@ from protocol.robot.failsafe import FailsafeSettings
 from protocol.robot.modules import Module
 from protocol.robot.scenario import run_id
 from protocol.wire.frames import (
+    NO_FRAME,
     NO_TICK,
     TICK_MAX,
     Neighbour,
