@@ -12,7 +12,7 @@ from decmesh.metrics.judging.late_elections import is_limited_later
 from decmesh.metrics.measures.names import measure_of
 from decmesh.metrics.measures.record import Kind
 from decmesh.metrics.network.leaderless import LEADERLESS_S
-from decmesh.scenario.requirements import parse_requirement
+from decmesh.scenario.requirements import required_measures
 from decmesh.sweep.journal import Entry
 from protocol.robot.events import LinkChange, Unplug
 from protocol.robot.scenario import Scenario
@@ -41,11 +41,6 @@ class StoredRun(NamedTuple):
     follow_up_differs: bool = False
     """Whether custom code is known to have given other outputs in the follow-up."""
 
-    @property
-    def required(self) -> list[str]:
-        """The names of the required measures."""
-        return [parse_requirement(text).measure for text in self.scenario.requirements]
-
 
 class Change(NamedTuple):
     """A change of the rules, and the entries of earlier versions that it outdates."""
@@ -69,11 +64,13 @@ def _can_lose_all_boards(scenario: Scenario) -> bool:
 
 
 def _limits_follow_up(run: StoredRun) -> bool:
-    return run.is_followed and any(is_limited_later(name, run.scenario) for name in run.required)
+    return run.is_followed and any(
+        is_limited_later(name, run.scenario) for name in required_measures(run.scenario)
+    )
 
 
 def _counts_empty_epochs(run: StoredRun) -> bool:
-    kinds = [measure_of(name).kind for name in run.required]
+    kinds = [measure_of(name).kind for name in required_measures(run.scenario)]
     return Kind.ELECTION_FRACTION in kinds and _can_lose_all_boards(run.scenario)
 
 

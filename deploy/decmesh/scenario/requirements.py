@@ -77,6 +77,11 @@ def _is_fraction(measure: str) -> bool:
     return measure.removeprefix("left_").removeprefix("right_") in FRACTIONS
 
 
+def required_measures(scenario: Scenario) -> list[str]:
+    """Return the name of the measure of each requirement."""
+    return [parse_requirement(text).measure for text in scenario.requirements]
+
+
 def requirement_notes(texts: Iterable[str]) -> Iterator[str]:
     """Yield a line for each valid requirement that every value meets, such as a percentage."""
     for text in texts:

@@ -15,6 +15,7 @@ from decmesh.metrics.judging.requirements import is_recovery
 from decmesh.metrics.measures.names import covered_by, measure_names, measure_of
 from decmesh.metrics.measures.record import Percentile
 from decmesh.metrics.measures.signals import is_signal_measure
+from decmesh.scenario.requirements import required_measures
 from decmesh.studies.run_status import COLLAPSE_CHECKED, status_in, stored_status
 from decmesh.studies.study.outages import LEADER_LOST, OUTAGE_CAVEATS, unexplained_zeros
 from decmesh.studies.study.requirements import (
@@ -57,7 +58,7 @@ def stored_row(task: StudyTask, entry: Entry) -> Row:
     # A follow-up that decided nothing may have met a full disk, which release 0.5.0 stored.
     if (run.is_followed and Category.UNDECIDED in categories) or not _has_evidence(task, row):
         raise KeyError(EVIDENCE)
-    ranked = [*run.required, *(task.measured[:1] if task.optimising else ())]
+    ranked = [*required_measures(task.scenario), *(task.measured[:1] if task.optimising else ())]
     row[RANKED_VALUES] = _ranked_values(row, [] if status.ending == DIVERGED else ranked)
     row_results(task.scenario.requirements, row)  # Raises KeyError if a value is missing.
     return row
