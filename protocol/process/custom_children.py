@@ -19,6 +19,7 @@ from multiprocessing import util
 
 from protocol.process import stop_signals
 from protocol.process.exit_codes import ExitCode
+from protocol.process.multiprocessing_internals import inherited_settings
 
 QUIET_TRACKER = "ignore:resource_tracker:UserWarning"
 """A `-W` option. The tracker frees the semaphores of a killed process, and would warn of a leak."""
@@ -57,8 +58,7 @@ def tie_children() -> None:
 
 @cache
 def _tie_children_of(_pid: int) -> None:
-    # No public hook runs in a spawned child. Every `Process` gets a copy of these settings.
-    settings = vars(multiprocessing.current_process())["_config"]
+    settings = inherited_settings()  # No public hook runs in a spawned child.
     if __name__ not in settings:
         settings[__name__] = _Tie()
     if QUIET_TRACKER not in sys.warnoptions:

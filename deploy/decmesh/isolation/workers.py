@@ -27,7 +27,6 @@ from multiprocessing import (
     parent_process,
     resource_tracker,
     set_start_method,
-    util,
 )
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
@@ -42,6 +41,7 @@ from decmesh.isolation.exit_with_parent import request_kill
 from decmesh.isolation.machine_errors import MachineError, kill_error, machine_checked
 from protocol.process.custom_children import QUIET_TRACKER, tie_children
 from protocol.process.exit_codes import ExitCode
+from protocol.process.multiprocessing_internals import forget_fork_server, interpreter_flags
 from protocol.process.os_errors import IN_ENTRY_POINT
 from protocol.process.stop_signals import STOP_SIGNALS, StoppedError
 from protocol.process.suspension import RunningClock
@@ -56,9 +56,10 @@ THREAD_EXIT_TIMEOUT_S = 0.05
 """Time allowed for a stopping thread to exit."""
 CHILDREN_MAX = 16
 """A worker in which finished tasks have left more processes is replaced, which ends them."""
+INTERPRETER_FLAGS = "-P", f"-W{QUIET_TRACKER}"
+"""Without `-P`, a spawned worker would search the working directory first until it receives
+`sys.path`. `PYTHONSAFEPATH` would also reach the user's programs."""
 _IN_WORKER = threading.Event()
-_FLAGS_FUNCTION = "_args_from_interpreter_flags"
-_FLAGS_LOCK = threading.Lock()
 
 
 class LostWorkError(FailedError):
@@ -260,7 +261,12 @@ class LocalPool(Generic[Work, Result]):
         parent_end, child_end = context.Pipe()
         arguments = self._work, child_end, watch.worker_end
         process = context.Process(target=_serve, args=arguments, daemon=True)
-        with child_end, watch.worker_end.stacks, _interpreter_flags(), _children_allowed():
+        with (
+            child_end,
+            watch.worker_end.stacks,
+            interpreter_flags(*INTERPRETER_FLAGS),
+            _children_allowed(),
+        ):
             resource_tracker.ensure_running()  # Starting it unblocks SIGINT, so do that first.
             with interrupts_blocked(), nullcontext() if self._import_main else _main_hidden():
                 process.start()
@@ -317,22 +323,6 @@ def _children_allowed() -> Iterator[None]:
 
 
 @contextmanager
-def _interpreter_flags() -> Iterator[None]:
-    """Let `multiprocessing` start its interpreters with `-P` and `QUIET_TRACKER`.
-
-    Without `-P`, they would search the working directory first until they receive `sys.path`.
-    There is no public setting for the flag, and `PYTHONSAFEPATH` would reach the user's programs.
-    """
-    with _FLAGS_LOCK:
-        flags = vars(util)[_FLAGS_FUNCTION]
-        vars(util)[_FLAGS_FUNCTION] = lambda: [*flags(), "-P", f"-W{QUIET_TRACKER}"]
-        try:
-            yield
-        finally:
-            vars(util)[_FLAGS_FUNCTION] = flags
-
-
-@contextmanager
 def _main_hidden() -> Iterator[None]:
     """Hide the main module, which a spawned process would otherwise execute again."""
     main = sys.modules["__main__"]
@@ -386,9 +376,7 @@ def become_worker() -> None:
     _IN_WORKER.set()
     current_process().daemon = False
     tie_children()
-    if forkserver := sys.modules.get("multiprocessing.forkserver"):
-        # A fork cannot use its parent's server, which `multiprocessing` polls with `waitpid`.
-        vars(vars(forkserver)["_forkserver"])["_forkserver_pid"] = None
+    forget_fork_server()
 
 
 def is_worker() -> bool:
