@@ -12,9 +12,9 @@ class ElectionDriver:
     """An `Election` with the built-in rule and an empty roster."""
 
     def __init__(self, *, board: int, period_ticks: int, rounds: int) -> None:
-        self.rule = MaxConsensus(SimpleNamespace(index=board))
+        rule = MaxConsensus(SimpleNamespace(index=board))
         timing = ElectionConfig(period_ticks, rounds, keeps_last=False)
-        self.election = Election(timing, self.rule, board=board)
+        self.election = Election(timing, rule, board=board)
         self._tick = 0
         self._received: list[ReceivedGossip] = []
 
@@ -29,8 +29,9 @@ class ElectionDriver:
 
     @property
     def elected(self) -> bool:
-        """Whether the board would enable itself if that round were the last."""
-        return self.best == self.rule._own_candidate
+        """The y that the board has latched in the last round."""
+        assert self.gossip.round == self.election.config.rounds
+        return self.election.enabled
 
     def begin(self, tick: int, urgency: float) -> None:
         self._tick = tick

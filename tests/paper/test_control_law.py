@@ -16,14 +16,13 @@ import pytest
 from numpy.typing import NDArray
 
 from decmesh.launch.twin import Twin
-from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
 from plant_server.body.articulated import ShortChain
 from plant_server.body.body import Body
 from protocol.robot.gains import load_stiffness_nm_rad
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import Observation, decode, encode
-from tests.decmesh.reference_runs import run_twin
+from tests.backends import simulated_on
 
 pytestmark = pytest.mark.slow
 
@@ -168,28 +167,27 @@ def run_centrally(scenario: Scenario) -> Run:
 
 
 def assert_same_controller(scenario: Scenario) -> None:
-    """Assert that every signal agrees to 1e-12 of its largest magnitude over the run.
+    """Assert that every signal of both firmwares agrees to 1e-12 of its largest magnitude.
 
     The two controllers do the same arithmetic in a different order, so each torque differs by a few
     roundings of its largest terms, about 1e-15 relative. The loop is stable and does not amplify
     this, and 1e-12 leaves a factor of 1000 for 2000 ticks. One sample taken a tick too early or
     late, in one term of one board, causes a difference of 1e-3.
     """
-    boards, central = (
-        trajectory(scenario, *run_twin(scenario)),
-        run_centrally(scenario),
-    )
-    assert boards.ending == "complete"
+    central = run_centrally(scenario)
     limits = [board.servo.torque_limit_nm for board in scenario.boards]
     assert (np.abs(central.torques_nm) < limits).all()  # The paper has no saturation.
-    assert (boards.enabled == central.enabled).all()
-    for actual, expected in (
-        (boards.angles_rad, central.angles_rad),
-        (boards.torques_nm, central.torques_nm),
-        (boards.controlled_rad, central.controlled_rad),
-    ):
-        largest = np.abs(expected).max(axis=0)
-        assert (np.abs(actual - expected).max(axis=0) <= 1e-12 * largest).all()
+    for backend in ("python", "c"):
+        boards = simulated_on(backend, scenario)
+        assert boards.ending == "complete", backend
+        assert (boards.enabled == central.enabled).all(), backend
+        for actual, expected in (
+            (boards.angles_rad, central.angles_rad),
+            (boards.torques_nm, central.torques_nm),
+            (boards.controlled_rad, central.controlled_rad),
+        ):
+            largest = np.abs(expected).max(axis=0)
+            assert (np.abs(actual - expected).max(axis=0) <= 1e-12 * largest).all(), backend
 
 
 @pytest.mark.parametrize(
@@ -201,8 +199,9 @@ def assert_same_controller(scenario: Scenario) -> None:
         ["election.rounds=5", "board.1.reference_deg=3", "board.2.reference_deg=-2"],
         ["board.0.lumped_delay_ms=2", "board.1.lumped_delay_ms=7", "board.2.lumped_delay_ms=0"],
         ["board.0.imu=true", "board.1.imu=true", "board.0.lumped_delay_ms=4"],
+        ["board.*.servo.g_servo=0.9", "run.tick_ms=2"],
     ],
-    ids=["original", "distributed", "figure-4", "references", "own-delays", "more-imus"],
+    ids=["original", "distributed", "figure-4", "references", "own-delays", "more-imus", "gain"],
 )
 def test_three_boards_match_the_papers_controller(overrides: list[str]) -> None:
     """Two seconds of the paper's experiment, and variations that separate its terms."""

@@ -1,11 +1,11 @@
 """One test per claim of the paper, named after the label of its equation.
 
-A board's y, round and urgency are read from its torque frames in an in-process run. The paper's
-epoch k begins at tick k T_e, where its w are frozen. Its two iterations are the next two ticks, and
-y is latched in the second.
+A board's y, round and urgency are read from its torque frames in an in-process run, once with the
+Python firmware and once with its copy in C. The paper's epoch k begins at tick k T_e, where its w
+are frozen. Its two iterations are the next two ticks, and y is latched in the second.
 """
 
-from functools import cache
+from collections.abc import Iterator
 from itertools import combinations, permutations, product
 
 import numpy as np
@@ -18,8 +18,9 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.load import load
 from module_agent.firmware.controller import Candidate
 from module_agent.firmware.election.epochs import Gossip
+from protocol.edits import BACKEND_VARIABLE
 from protocol.wire.frames import TorqueFrame, decode
-from tests.decmesh import recordings
+from tests.backends import on_both_backends, run_on
 from tests.decmesh.reference_runs import run_twin
 from tests.module_agent.player import ElectionDriver
 
@@ -32,8 +33,8 @@ ROUNDS, PERIOD_TICKS, DELAY_TICKS = 2, 100, 10
 EPOCHS = 20
 
 
-def run(*overrides: str) -> Trajectory:
-    return recordings.run("paper", "run.duration_s=2", *overrides)
+def run(backend: str, *overrides: str) -> Trajectory:
+    return run_on(backend, "paper", "run.duration_s=2", *overrides)
 
 
 def latch_ticks() -> range:
@@ -54,18 +55,24 @@ def errors_rad(result: Trajectory) -> Floats:
     return np.asarray(np.abs(alpha), dtype=np.float64)
 
 
-def consensus(urgencies: tuple[float, ...], graph: Graph, rounds: int) -> list[list[Candidate]]:
-    """Run one epoch and return each node's best candidate for kappa = 0 ... rounds."""
+def iterations(
+    urgencies: tuple[float, ...], graph: Graph, rounds: int
+) -> Iterator[list[ElectionDriver]]:
+    """Run one epoch, and yield the nodes for kappa = 0 ... rounds."""
     nodes = [start_election(board, urgency, rounds) for board, urgency in enumerate(urgencies)]
-    history = [[node.best for node in nodes]]
+    yield nodes
     for _ in range(rounds):
         gossips = [node.gossip for node in nodes]
         for node, neighbours in zip(nodes, graph, strict=True):
             for neighbour in neighbours:
                 node.receive(gossips[neighbour])
             node.advance()
-        history.append([node.best for node in nodes])
-    return history
+        yield nodes
+
+
+def consensus(urgencies: tuple[float, ...], graph: Graph, rounds: int) -> list[list[Candidate]]:
+    """Return each node's best candidate for kappa = 0 ... rounds."""
+    return [[node.best for node in nodes] for nodes in iterations(urgencies, graph, rounds)]
 
 
 def start_election(board: int, urgency: float, rounds: int) -> ElectionDriver:
@@ -77,9 +84,8 @@ def start_election(board: int, urgency: float, rounds: int) -> ElectionDriver:
 
 def elected(urgencies: tuple[float, ...], graph: Graph, rounds: int) -> list[int]:
     """Return the boards with y = 1 after an epoch of `rounds` rounds."""
-    candidates = [Candidate(urgency, board) for board, urgency in enumerate(urgencies)]
-    last = consensus(urgencies, graph, rounds)[-1]
-    return [board for board, best in enumerate(last) if best == candidates[board]]
+    *_, nodes = iterations(urgencies, graph, rounds)
+    return [board for board, node in enumerate(nodes) if node.elected]
 
 
 def connected_graphs(size: int) -> list[tuple[Graph, int]]:
@@ -100,26 +106,30 @@ def connected_graphs(size: int) -> list[tuple[Graph, int]]:
 
 
 @pytest.mark.slow
-def test_auth_var() -> None:
+@on_both_backends
+def test_auth_var(backend: str) -> None:
     """eq. 2: y_i(k) is 0 or 1, and constant over I_k.
 
     The interval is (k T_e, (k+1) T_e]. The protocol's two iterations take place at its beginning,
     so here it runs from one latch to the next.
     """
-    enabled = run().enabled
+    enabled = run(backend).enabled
     assert set(enabled.ravel().tolist()) == {0, 1}
     changes = np.flatnonzero(np.any(enabled[1:] != enabled[:-1], axis=1)) + 1
     assert set(changes.tolist()) <= set(latch_ticks())
 
 
 @pytest.mark.slow
-def test_exclusive_y() -> None:
+@on_both_backends
+def test_exclusive_y(backend: str) -> None:
     """eq. 3: from the first election on, exactly one module is enabled at any time."""
-    assert (run().enabled[ROUNDS:].sum(axis=1) == 1).all()
+    assert (run(backend).enabled[ROUNDS:].sum(axis=1) == 1).all()
 
 
-def test_y_is_one_for_all_before_the_first_election() -> None:
+@on_both_backends
+def test_y_is_one_for_all_before_the_first_election(backend, monkeypatch) -> None:
     """y_i(0) = 1 for all i: during warm-up and until the first latch, and not a tick longer."""
+    monkeypatch.setenv(BACKEND_VARIABLE, backend)
     records, _ = run_twin(load("paper", ["run.duration_s=0.2"]))
     first_latch = latch_ticks()[0]
     enabled = {r.tick: [decode(TorqueFrame, a).enabled for a in r.answers] for r in records}
@@ -129,18 +139,20 @@ def test_y_is_one_for_all_before_the_first_election() -> None:
 
 
 @pytest.mark.slow
-def test_without_elections_all_stay_enabled() -> None:
+@on_both_backends
+def test_without_elections_all_stay_enabled(backend: str) -> None:
     """This is the original DEC, the paper's baseline."""
-    assert (run("election.enabled=false").enabled == 1).all()
+    assert (run(backend, "election.enabled=false").enabled == 1).all()
 
 
-def test_choose_y() -> None:
+@on_both_backends
+def test_choose_y(backend: str) -> None:
     """eq. 4: the module whose controlled variable has the largest error is enabled.
 
     The errors are computed from the whole body as sampled one lumped delay before k T_e, or from
     the initial posture during the first delay. The references are upright, as in the figure.
     """
-    result = run()
+    result = run(backend)
     errors = errors_rad(result)
     for tick in latch_ticks():
         w_0 = errors[max(0, tick - ROUNDS - DELAY_TICKS)]
@@ -148,12 +160,13 @@ def test_choose_y() -> None:
     assert len(set(result.enabled[ROUNDS:].argmax(axis=1).tolist())) > 1  # The winner changes.
 
 
-def test_w_is_the_error_of_the_controlled_variable() -> None:
+@on_both_backends
+def test_w_is_the_error_of_the_controlled_variable(backend: str) -> None:
     """w_i0 equals the errors of eq. 4, BS, KNEE and TS, up to rounding.
 
     Each board sums angles in its own order. Angles are below 1 rad, so 1e-14 is about 50 roundings.
     """
-    result = run()
+    result = run(backend)
     errors = errors_rad(result)
     for epoch in range(EPOCHS):
         begin = epoch * PERIOD_TICKS
@@ -162,12 +175,13 @@ def test_w_is_the_error_of_the_controlled_variable() -> None:
         assert np.abs(result.urgency[begin] - w_0).max() < 1e-14
 
 
-def test_cons_prot() -> None:
+@on_both_backends
+def test_cons_prot(backend: str) -> None:
     """eq. 5: w_i(kappa+1) is the maximum of w_j(kappa) over i and its neighbours.
 
     This holds exactly in every iteration of every epoch, at one iteration per tick.
     """
-    result = run()
+    result = run(backend)
     for epoch in range(EPOCHS):
         for kappa in range(ROUNDS):
             tick = epoch * PERIOD_TICKS + kappa
@@ -178,12 +192,13 @@ def test_cons_prot() -> None:
             assert after.tolist() == maxima
 
 
-def test_achieved_max_cons() -> None:
+@on_both_backends
+def test_achieved_max_cons(backend: str) -> None:
     """eq. 6: after two iterations every module of the paper's chain knows w*.
 
     The value then stays constant until the next epoch.
     """
-    result = run()
+    result = run(backend)
     for epoch in range(EPOCHS):
         begin, end = epoch * PERIOD_TICKS, (epoch + 1) * PERIOD_TICKS
         largest = result.urgency[begin].max()
@@ -249,6 +264,24 @@ def test_exclusive_y_does_not_need_assumption_2() -> None:
         assert len(elected(urgencies, LINE, ROUNDS)) == 1
 
 
+@on_both_backends
+@pytest.mark.parametrize(
+    ("references_deg", "y"),
+    [
+        ((0, 0, 0), [0, 0, 1]),
+        ((1, -1, 0), [0, 1, 0]),
+        ((-1, 0, 1), [0, 0, 1]),
+        ((-2, 1, 1), [1, 0, 0]),
+    ],
+)
+def test_compute_y_in_a_tie(backend: str, references_deg: tuple[int, ...], y: list[int]) -> None:
+    """eq. 7 on whole boards: the errors of an upright body are exactly its references."""
+    references = [f"board.{i}.reference_deg={deg}" for i, deg in enumerate(references_deg)]
+    result = run(backend, "run.duration_s=0.01", "board.*.initial_deg=0", *references)
+    assert result.urgency[0].tolist() == np.radians(np.abs(references_deg)).tolist()
+    assert result.enabled[ROUNDS].tolist() == y
+
+
 def test_gossip_of_another_epoch_is_ignored() -> None:
     """w^(k) belongs to epoch k (eq. 5's superscript), so late gossip has no effect."""
     node = start_election(0, 0.1, ROUNDS)
@@ -261,8 +294,7 @@ def test_gossip_of_another_epoch_is_ignored() -> None:
     assert node.best == Candidate(9.9, 1)
 
 
-@cache
-def run_with_bare_servos() -> Trajectory:
+def run_with_bare_servos(backend: str) -> Trajectory:
     """Run with K_d, K_i and G_g at 0, so that each torque is exactly -K_p epsilon.
 
     The body does not balance, but it falls slowly. The references are close to the initial posture,
@@ -274,17 +306,18 @@ def run_with_bare_servos() -> Trajectory:
         for setting in ("servo.kd_nm_s_rad=0", "servo.ki_per_s=0", "servo.gravity_weight=0")
     ]
     references = [f"board.{board}.reference_deg={deg}" for board, deg in enumerate((2, -6, 35))]
-    result = run("run.duration_s=0.6", "election.period_s=0.01", *bare, *references)
+    result = run(backend, "run.duration_s=0.6", "election.period_s=0.01", *bare, *references)
     assert result.ending == "complete"
     return result
 
 
-def test_epsilon() -> None:
+@on_both_backends
+def test_epsilon(backend: str) -> None:
     """epsilon is alpha - alpha_ref while y = 1, and alpha - alpha_bar while y = 0.
 
     alpha_bar is the value of alpha when y changed from 1 to 0.
     """
-    result = run_with_bare_servos()
+    result = run_with_bare_servos(backend)
     for i, board in enumerate(result.scenario.boards):
         alpha_bar, was_enabled = np.nan, 1
         switched_off = 0
@@ -300,9 +333,10 @@ def test_epsilon() -> None:
         assert switched_off >= 2
 
 
-def test_epsilon_is_zero_at_the_moment_of_deactivation() -> None:
+@on_both_backends
+def test_epsilon_is_zero_at_the_moment_of_deactivation(backend: str) -> None:
     """A disabled board holds its current value, so its torque is 0 in that tick."""
-    result = run_with_bare_servos()
+    result = run_with_bare_servos(backend)
     ticks, boards = np.nonzero((result.enabled[:-1] == 1) & (result.enabled[1:] == 0))
     assert set(boards.tolist()) == {0, 1, 2}
     assert (result.torques_nm[ticks + 1, boards] == 0.0).all()
