@@ -43,8 +43,28 @@ def test_the_key_gives_boards_a_socket_and_their_timing(modules):
     assert not prepared.notes
 
 
+@pytest.mark.parametrize(
+    ("modules", "digest"),
+    [
+        (1, "8dcd07801d89cc4cc87175c01ad55d6b0ba629eeb87df625cd6086c6f6a06a1c"),
+        (8, "c98e8e72d1bf3a6ad7448dbaf1e5c649d0fd73105ec237e51d121d8587fc9773"),
+        (13, "3a8ed315883b35c0c2062c6749ca0999751e7aa2e928c84ebdea4b0f8d7dcfa0"),
+        (30, "550bacc7dd490457fca58249ac0e2eeef75b7ba5b84fd07abca6c06b65e1436a"),
+    ],
+)
+def test_the_released_chains_keep_their_digests(modules, digest):
+    assert load("chain", [f"body.modules={modules}"]).digest.hex() == digest
+
+
+@pytest.mark.parametrize(("modules", "rotor_kg_m2"), [(8, 0.1763), (20, 1.164)])
+def test_the_lowest_rotor_follows_the_weight_and_the_delay(modules, rotor_kg_m2):
+    """0.2 (G_servo K_d/K_p weight (delay + lag))^2 / mass, with delays of 10 and 20 ms."""
+    lowest = tree_of("chain", [f"body.modules={modules}"])["board"][0]
+    assert lowest["actuator"]["armature_kg_m2"] == rotor_kg_m2
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("modules", [1, 4, 13])
+@pytest.mark.parametrize("modules", [1, 4, pytest.param(13, marks=pytest.mark.core)])
 def test_a_chain_straightens_is_stable_and_falls_without_torque(modules):
     scenario = decmesh.Scenario("chain", {"body.modules": modules})
     robot = decmesh.Robot(scenario)

@@ -45,6 +45,12 @@ def test_two_hops_take_two_ticks_and_eight_messages():
     assert stats["wall_latency_ms"] is stats["wall_decision_ms"] is None
 
 
+def test_latency_follows_the_length_of_a_tick():
+    stats = consensus("run.tick_ms=2", "election.rounds=5")
+    assert stats["latency_ms"] == constant_percentiles(4.0)
+    assert stats["decision_ms"] == stats["time_to_leader_ms"] == constant_percentiles(10.0)
+
+
 def test_delay_postpones_agreement_and_rounds_postpone_the_decision():
     stats = consensus("link.delay_ms=2", "election.rounds=9")
     assert (stats["latency_ms"], stats["decision_ms"]) == (

@@ -26,8 +26,6 @@ from module_agent.firmware.election.max_consensus import MaxConsensus
 from module_agent.firmware.links.link_model import LinkModel
 from protocol.robot.events import PERFECT
 
-pytestmark = pytest.mark.sampling
-
 EPOCHS = 4
 
 

@@ -19,8 +19,6 @@ from decmesh.studies.consensus.rates import rate_of
 from decmesh.studies.consensus.run import records, rows
 from tests.decmesh.studies.consensus.exact.searches import DISAGREE, SEVERAL, case
 
-pytestmark = pytest.mark.slow
-
 
 def sampled(*cases):
     return list(rows(cases, map(run_batch, split_into_batches(cases))))

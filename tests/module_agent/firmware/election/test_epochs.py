@@ -36,8 +36,6 @@ from tests.module_agent.robot import (
 )
 from tests.module_agent.robot import config as board_config
 
-pytestmark = pytest.mark.sampling
-
 PROPERTY = settings(max_examples=200, deadline=None, derandomize=True)
 Z_99 = 2.576  # Half width of a 99 % interval, in standard deviations.
 PERIOD = 10
@@ -220,6 +218,7 @@ EPOCHS = 7000
 """Enough for over 2,000 epochs of each of the three kinds."""
 
 
+@pytest.mark.sampling
 @pytest.mark.parametrize("p", [0.9, 0.8, 0.5])
 def test_rate_of_several_winners_after_two_rounds_follows_theory(p: float) -> None:
     """Urgencies are random and each frame is received with probability p.
@@ -248,6 +247,7 @@ def test_rate_of_several_winners_after_two_rounds_follows_theory(p: float) -> No
         assert abs(several[kind] / trials - expected) <= margin, kind
 
 
+@pytest.mark.sampling
 def test_more_rounds_make_failures_rare() -> None:
     """At 20 % loss, each extra round is a retry, so the rate falls by a factor of about q."""
     shares = []

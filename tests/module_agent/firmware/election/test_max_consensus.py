@@ -14,8 +14,6 @@ from module_agent.firmware.election.epochs import Gossip
 from protocol.wire.frames import NO_EPOCH
 from tests.module_agent.player import ElectionDriver
 
-pytestmark = pytest.mark.sampling
-
 PROPERTY = settings(max_examples=150, deadline=None, derandomize=True)
 Z_99_9 = 3.29  # Half width of a 99.9 % interval, in standard deviations.
 
@@ -100,6 +98,7 @@ def cases(draw: st.DrawFn) -> tuple[Graph, list[float]]:
     return graph, draw(st.lists(URGENCIES, min_size=size, max_size=size))
 
 
+@pytest.mark.core
 @PROPERTY
 @given(cases())
 def test_all_agree_after_as_many_rounds_as_the_diameter(
@@ -116,6 +115,7 @@ def test_all_agree_after_as_many_rounds_as_the_diameter(
     assert [any(round_) for round_ in latched] == [False] * (rounds - 1) + [True]
 
 
+@pytest.mark.core
 @PROPERTY
 @given(cases())
 def test_exactly_one_is_elected_ties_included(case: tuple[Graph, list[float]]) -> None:
@@ -271,6 +271,7 @@ def _assert_share(hits: int, expected: float) -> None:
     assert abs(hits / TRIALS - expected) <= margin
 
 
+@pytest.mark.sampling
 @pytest.mark.parametrize("p", [0.9, 0.8, 0.5])
 @pytest.mark.parametrize("at_end", [True, False], ids=["end", "middle"])
 def test_rounds_to_agreement_under_loss_follow_theory(p: float, at_end: bool) -> None:
@@ -286,6 +287,7 @@ def test_rounds_to_agreement_under_loss_follow_theory(p: float, at_end: bool) ->
     assert abs(fmean(rounds) - mean) <= Z_99_9 * deviation / sqrt(TRIALS)
 
 
+@pytest.mark.sampling
 @pytest.mark.parametrize("p", [0.9, 0.8, 0.5])
 @pytest.mark.parametrize(
     ("urgencies", "runner_up_at_other_end"),

@@ -13,8 +13,6 @@ from protocol.robot.events import PERFECT, LinkParameters
 from protocol.robot.random_hash import draw
 from protocol.wire.frames import LinkFrame, Neighbour, encode
 
-pytestmark = pytest.mark.sampling
-
 Z_99_9 = 3.29  # Half width of a 99.9 % interval, in standard deviations.
 FRAMES = 20_000
 ALL_FAULTS = LinkParameters(
