@@ -10,12 +10,15 @@ import json
 import multiprocessing
 import os
 import signal
+import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from itertools import pairwise
 from pathlib import Path
 from statistics import median
+from subprocess import PIPE
 
 import pytest
 
@@ -34,6 +37,9 @@ from tests.system.rig import (
     TIMEOUT_S,
     Launched,
     Rig,
+    alive,
+    children_of,
+    command_line,
     eventually,
     has_started,
     output_of,
@@ -149,15 +155,33 @@ def test_two_legs_run_with_a_cut_and_replay(tmp_path: Path) -> None:
 
 @pytest.mark.usefixtures("_long_lease")
 def test_slow_host_reports_its_slip_and_finishes(tmp_path: Path) -> None:
-    """With a damper and 1,000 substeps, a tick takes longer than 1 ms to integrate."""
-    damper = "board.0.passive.damping_nm_s_rad=0.1"
-    settings = [*SLOW, "run.duration_s=0.2", "run.substeps=1000", damper]
-    result = decmesh("run", "paper", *options(*settings), "--out", str(tmp_path / "run"))
-    assert result.returncode == ExitCode.OK, result.stderr
-    assert "plant: the run fell " in result.stderr
-    assert "did not hold" in " ".join(result.stdout.split())
+    """The plant is suspended again and again, so it falls behind on a host of any speed."""
+    settings = options(*SLOW, "run.duration_s=1")
+    command = [
+        sys.executable,
+        "-m",
+        "decmesh",
+        "run",
+        "paper",
+        *settings,
+        "--out",
+        tmp_path / "run",
+    ]
+    with subprocess.Popen(command, stdout=PIPE, stderr=PIPE, text=True) as launcher:
+        eventually((tmp_path / "run" / "run.spool").exists)
+        (plant,) = (pid for pid in children_of(launcher.pid) if "plant_server" in command_line(pid))
+        with suppress(ProcessLookupError):
+            while alive(plant):
+                os.kill(plant, signal.SIGSTOP)
+                time.sleep(SLIP_S + 0.2)
+                os.kill(plant, signal.SIGCONT)
+                time.sleep(0.2)
+        output, errors = launcher.communicate(timeout=TIMEOUT_S)
+    assert launcher.returncode == ExitCode.OK, errors
+    assert "plant: the run fell " in errors
+    assert "did not hold" in " ".join(output.split())
     summary = json.loads((tmp_path / "run" / "summary.json").read_text())
-    assert (summary["ending"], summary["ticks"]) == ("complete", 200)
+    assert (summary["ending"], summary["ticks"]) == ("complete", 1000)
     assert summary["realtime"]["slipped_s"] > 0.1
 
 

@@ -22,6 +22,7 @@ from tests.decmesh.recording.malformed import (
 )
 from tests.decmesh.spools import spool
 from tests.recorded import write_mcap
+from tests.work import quick_cpu_s_max
 
 GIB = 1 << 30
 COMMAND_SCRIPT = """
@@ -75,7 +76,7 @@ def check(folder: Path, names: list[str], *, files: int) -> None:
         assert (code, *context) == (2, *context)
         assert "\n" not in line, context
         assert "\x1b" not in line, context
-        assert cpu_s < 5.0, context
+        assert cpu_s < quick_cpu_s_max(), context
 
 
 def test_a_bomb_is_valid_compressed_data() -> None:

@@ -11,6 +11,7 @@ from decmesh.scenario.reading import FILE_BYTES_MAX
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import ScenarioError
 from tests.commands import decmesh
+from tests.work import quick_cpu_s_max
 
 BOARD = """
 [[board]]
@@ -51,7 +52,7 @@ def test_a_malformed_file_is_rejected_quickly(tmp_path: Path, text: str, line: s
     started_s = time.process_time()
     with pytest.raises(ScenarioError, match=line):
         load(str(path))
-    assert time.process_time() - started_s < 5.0
+    assert time.process_time() - started_s < quick_cpu_s_max()
 
 
 def test_the_number_of_reported_errors_is_limited(tmp_path: Path) -> None:
