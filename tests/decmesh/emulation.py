@@ -15,6 +15,7 @@ needs_emulator = pytest.mark.skipif(
     reason="needs arm-none-eabi-gcc, the extra [mcu] and the C extensions",
 )
 needs_extensions = pytest.mark.skipif(not LOOP_AVAILABLE, reason="installed without a C compiler")
+needs_dask = pytest.mark.skipif(not find_spec("distributed"), reason="needs the extra [sweep]")
 needs_mujoco = pytest.mark.skipif(not find_spec("mujoco"), reason="needs the extra [mujoco]")
 NEEDS = (
     (EMULATED, needs_emulator),

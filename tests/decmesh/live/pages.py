@@ -2,9 +2,10 @@
 
 import json
 import signal
+import socket
 import subprocess
 import sys
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from threading import Thread
 
 import pytest
@@ -108,10 +109,28 @@ def open_page(browser, address):
         browser.open("about:blank", 1280)
 
 
+class DisconnectingServer(PageServer):
+    """A server that closes with its connections. The browser would keep their threads alive."""
+
+    def __init__(self, page_source):
+        self._connections = []
+        super().__init__(page_source)
+
+    def process_request(self, request, client_address):
+        self._connections.append(request)
+        super().process_request(request, client_address)
+
+    def server_close(self):
+        for connection in self._connections:
+            with suppress(OSError):
+                connection.shutdown(socket.SHUT_RDWR)
+        super().server_close()
+
+
 @contextmanager
 def served_page(browser, page_source):
     """Serve a page source from this process, and open its page."""
-    with PageServer(page_source) as server:
+    with DisconnectingServer(page_source) as server:
         Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         try:
             with open_page(browser, server.address) as page:

@@ -1,6 +1,7 @@
 """The recorder accepts timing reports only from this run's boards, and once per tick."""
 
 from collections import Counter
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -35,7 +36,8 @@ class Recording:
         )
         self.boot("ankle", 11)
         self.boot("knee", 12)
-        self.recorder = Recorder(SpoolWriter(path, load("paper")), self.enrolment)
+        self.writer = SpoolWriter(path, load("paper"))
+        self.recorder = Recorder(self.writer, self.enrolment)
 
     def boot(self, joint: str, boot: int) -> None:
         fields: tuple[Any, ...] = (
@@ -76,8 +78,10 @@ class Recording:
 
 
 @pytest.fixture
-def recording(tmp_path: Path) -> Recording:
-    return Recording(tmp_path / "run.spool")
+def recording(tmp_path: Path) -> Iterator[Recording]:
+    started = Recording(tmp_path / "run.spool")
+    yield started
+    started.writer.close(None)
 
 
 def rejections(recording: Recording) -> dict[Reason, int]:

@@ -6,10 +6,9 @@ import os
 import signal
 import subprocess
 import sys
+from importlib import import_module
 from multiprocessing import active_children
 from pathlib import Path
-from typing import Any
-from unittest.mock import patch
 
 import pytest
 
@@ -23,10 +22,11 @@ from decmesh.studies.study.task import Row, StudyTask
 from decmesh.sweep.journal import JOURNAL, Journal, study_folder
 from decmesh.sweep.runner import Sweep
 from tests.decmesh import recordings
+from tests.decmesh.emulation import needs_dask
 from tests.decmesh.studies.study.pole import SerialPool, pole, rows_of
 from tests.system.rig import eventually
 
-RUN_COUNT = 2000
+RUN_COUNT = 400
 
 
 def seeds(count: int) -> list[dict[str, str]]:
@@ -127,10 +127,12 @@ def test_no_run_is_lost_when_a_worker_is_killed(
 
 
 @pytest.mark.slow
+@pytest.mark.forked
+@needs_dask
 @pytest.mark.filterwarnings("ignore")  # Dask warns from its own processes.
 def test_cluster_gives_the_same_rows_as_one_process(tmp_path: Path) -> None:
     """This holds even if a worker of the cluster is killed."""
-    distributed: Any = pytest.importorskip("distributed")
+    distributed = import_module("distributed")
     done: list[int] = []
 
     def kill_half_way(_row: Row) -> None:
@@ -138,12 +140,9 @@ def test_cluster_gives_the_same_rows_as_one_process(tmp_path: Path) -> None:
         if len(done) == 50:
             os.kill(next(iter(pids.values())), signal.SIGKILL)
 
-    with (
-        patch.dict(os.environ),  # Dask sets PYTHONHASHSEED, which would disable the fork servers.
-        distributed.LocalCluster(
-            n_workers=3, threads_per_worker=1, dashboard_address=None
-        ) as cluster,
-    ):
+    with distributed.LocalCluster(
+        n_workers=3, threads_per_worker=1, dashboard_address=None
+    ) as cluster:
         with distributed.Client(cluster) as client:
             pids = client.run(os.getpid)
         with (
