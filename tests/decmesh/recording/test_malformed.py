@@ -21,8 +21,8 @@ from tests.decmesh.recording.malformed import (
     write_spool,
 )
 from tests.decmesh.spools import spool
+from tests.host_speed import quick_cpu_s_max
 from tests.recorded import write_mcap
-from tests.work import quick_cpu_s_max
 
 GIB = 1 << 30
 COMMAND_SCRIPT = """

@@ -11,7 +11,7 @@ from decmesh.scenario.reading import FILE_BYTES_MAX
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import ScenarioError
 from tests.commands import decmesh
-from tests.work import quick_cpu_s_max
+from tests.host_speed import quick_cpu_s_max
 
 BOARD = """
 [[board]]
