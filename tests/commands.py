@@ -25,6 +25,8 @@ PRELOADED = (
     "decmesh.isolation.cluster", "decmesh.launch.status", "decmesh.launch.certificates",
     "decmesh.stability.advice", "decmesh.sweep.runner", "decmesh.text.overview",
     "matplotlib.backends.backend_agg", "matplotlib.backends.backend_svg",
+    "decmesh.acceptance.suite", "decmesh.plots.experiment_figures",
+    "decmesh.studies.consensus.graph_choice", "scipy.optimize", "scipy.stats",
 )  # fmt: skip
 """Modules that the server preloads. None of them reads the terminal width on import."""
 TIMEOUT_S = 120.0

@@ -174,6 +174,6 @@ def test_no_import_skips_the_sideways_test_of_custom_code():
 
 @pytest.mark.slow
 def test_the_built_in_board_stands_in_for_a_program_in_the_sideways_test():
-    robot = decmesh.Scenario("biped", {"body.board.left_knee.command": ["true"]})
+    robot = decmesh.Scenario("biped", {"body.board.left_knee.command": ["true"], "run.tick_ms": 5})
     with pytest.warns(UserWarning, match="left_knee"):
         assert robot.check().stable is True

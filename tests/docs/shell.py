@@ -26,6 +26,7 @@ from pathlib import Path
 
 from decmesh.launch import rigs
 from protocol.wire.wiring import Rig
+from tests.commands import decmesh
 from tests.docs.documents import (
     ROOT,
     Block,
@@ -144,12 +145,7 @@ def check(steps: list[Block], out: list[str]) -> None:
 
 def check_session(block: Block, folder: Path) -> None:
     command, output = session(block)
-    child = subprocess.run(
-        [sys.executable, "-m", *shlex.split(command.text)],
-        cwd=folder,
-        env=os.environ | WIDTH,
-        capture_output=True,
-        text=True,
-        check=True,
-    )
+    program, *arguments = shlex.split(command.text)
+    child = decmesh(*arguments, cwd=folder, env=os.environ | WIDTH, timeout_s=LIMIT_S)
+    assert (program, child.returncode) == ("decmesh", 0), child.stderr
     assert matches(output.text, child.stdout), child.stdout

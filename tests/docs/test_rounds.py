@@ -46,7 +46,10 @@ def test_own_protocol_gets_its_wall_clock_latency_and_failover(tmp_path: Path) -
 
 @pytest.mark.processes
 def test_runs_of_seven_boards_are_compared_by_wall_clock_latency(tmp_path: Path) -> None:
-    output_of(command_of("Plot the wall-clock latency"), tmp_path)
+    output_of(
+        command_of("Plot the wall-clock latency").replace("--duration 1", "--duration 0.5"),
+        tmp_path,
+    )
     (page,) = tmp_path.glob("runs/*/report.html")
     assert "wall_latency_p50_ms" in page.read_text()
 

@@ -1,12 +1,11 @@
 """The commands of "Test a robot", "Make it survive" and "Judging" print the documented output."""
 
 import shlex
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
+from tests.commands import decmesh
 from tests.docs.documents import CHAPTERS, Block, blocks, matches, session, text_of
 
 pytestmark = pytest.mark.slow
@@ -33,13 +32,7 @@ def test_example_prints_the_documented_output(block: Block, tmp_path: Path) -> N
     for saved in BLOCKS:
         if saved.file is not None:
             (tmp_path / saved.file).write_text(saved.text, encoding="utf-8")
-    child = subprocess.run(
-        [sys.executable, "-m", *shlex.split(command)],
-        cwd=tmp_path,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
+    child = decmesh(*shlex.split(command)[1:], cwd=tmp_path)
     assert child.returncode == EXIT_CODES.get(command, 0), child.stderr
     assert matches(session(block)[1].text, child.stdout), child.stdout
     if "--out weak" in command:

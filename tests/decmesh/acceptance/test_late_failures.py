@@ -7,7 +7,7 @@ import pytest
 from decmesh import test
 from tests.commands import decmesh
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_forked_workers")]
 UNSTABLE = {"run.duration_s": 1, "board.ankle.servo.kp_nm_rad": 60}
 CUT = {"at_s": 0.9, "do": "cut", "link": "knee-hip", "duration_s": 0.002}
 SIGNS = ["off-reference", "growing-sway", "sole-exceeded"]

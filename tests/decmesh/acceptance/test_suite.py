@@ -77,7 +77,7 @@ def test_the_progress_bar_counts_all_work(tmp_path: Path, monkeypatch: pytest.Mo
 
 
 def test_a_failure_in_the_last_file_precedes_the_claims_of_the_first(tmp_path: Path) -> None:
-    (tmp_path / "a.toml").write_text(f'{SHORT}tolerate.duplicate = "1%"')
+    (tmp_path / "a.toml").write_text(f'{SHORT}run.tick_ms = 5\ntolerate.duplicate = "1%"')
     (tmp_path / "b.toml").write_text(f'{SHORT}require = ["agreed == 1"]\ntolerate.loss = "90%"')
     done = decmesh("test", "a.toml", "b.toml", "--workers", "1", cwd=tmp_path)
     lines = [line.split()[:3] for line in done.stdout.splitlines()]

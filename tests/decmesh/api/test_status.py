@@ -4,7 +4,7 @@ import pytest
 
 import decmesh
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_in_empty_folder")]
 LATE = {"run.duration_s": 1, "event": [{"at_s": 0.95, "do": "unplug", "joint": "knee"}]}
 
 

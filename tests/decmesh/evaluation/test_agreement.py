@@ -21,7 +21,7 @@ from decmesh.tolerance.trials.runner import PlanRunner
 from tests.decmesh.metrics.network import stateful_rules
 from tests.decmesh.tolerance.models import Pool
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_in_empty_folder")]
 PLANS = int(os.environ.get("DECMESH_AGREEMENT_PLANS", "1"))
 """The faults per kind of claim. With more than one, the follow-ups have their full lengths."""
 ROBUST = "failsafe.mode=fail-operational", "board.*.servo.torque_limit_nm=300"

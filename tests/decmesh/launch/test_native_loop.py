@@ -342,7 +342,9 @@ def test_the_sanitizers_find_no_error(tmp_path: Path) -> None:
     options.append(f"-I{sysconfig.get_path('include')}")
     build = ["cc", *options, *extension["sources"], "-o", library, "-lm"]
     subprocess.run(build, cwd=ROOT, check=True)
-    settings = {"LD_PRELOAD": runtime, "ASAN_OPTIONS": "detect_leaks=0", "PYTHONMALLOC": "malloc"}
+    # Recording the stack of each of Python's allocations would take most of the time.
+    checks = "detect_leaks=0:malloc_context_size=0"
+    settings = {"LD_PRELOAD": runtime, "ASAN_OPTIONS": checks, "PYTHONMALLOC": "malloc"}
     result = subprocess.run(
         [sys.executable, "-c", SANITIZED_RUN, library],
         cwd=ROOT,

@@ -6,8 +6,16 @@ Failed elections are allowed, because many scenarios inject link faults.
 import json
 import re
 
+import numpy as np
 import pytest
+from msgspec.structs import replace
 
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.gates import STRICT, STRICT_EXIT_CODE
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.load import load
+from decmesh.scenario.reading import EMULATED
 from decmesh.scenario.summaries import SUMMARIES
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
@@ -26,23 +34,35 @@ FAILURES = {
     "tilt-and-push": "sole-exceeded",
 }
 """The kind of the main reason of each scenario that fails. All others pass."""
-ALLOWED = {"testbed": ("--allow", "early-frames")}
+ALLOWED = {"testbed": ("early-frames",)}
 """Its faults take the chips just beyond `bus.ready_ms`, depending on the compiler."""
 
 
 def verdict(name, folder, *options):
     gate = "--strict", "--allow", "failed-elections"
     command = "run", name, "--twin", "--json", "--out", folder, *gate, *options
-    done = decmesh(*command, timeout_s=1800)
+    done = decmesh(*command)
     summary = json.loads(done.stdout)
     assert (done.returncode == ExitCode.OK) == (summary["status"] == "pass")
     return summary["status"], next((reason["kind"] for reason in summary["reasons"]), None)
 
 
-@pytest.mark.parametrize("name", shipped())
+@pytest.mark.parametrize("name", [each for each in shipped() if each.values[0] not in EMULATED])
 def test_built_in_scenario_has_its_verdict(name, tmp_path):
     expected = ("fail", FAILURES[name]) if name in FAILURES else ("pass", None)
-    assert verdict(name, tmp_path, *ALLOWED.get(name, ())) == expected
+    assert verdict(name, tmp_path) == expected
+
+
+@pytest.mark.parametrize("name", [each for each in shipped() if each.values[0] in EMULATED])
+def test_scenario_with_chips_passes(name):
+    """Host boards with the same motion provide the follow-up, which takes minutes on chips."""
+    scenario, allow = load(name), ("failed-elections", *ALLOWED.get(name, ()))
+    on_host = replace(scenario, boards=tuple(replace(board, mcu=None) for board in scenario.boards))
+    chips = RunAnalysis(simulated(scenario), follow_up=FollowUpPolicy.NEVER)
+    host = RunAnalysis(simulated(on_host), follow_up=FollowUpPolicy.STRICT)
+    assert np.abs(chips.trajectory.angles_rad - host.trajectory.angles_rad).max() < 1e-6
+    assert chips.judgement.counted(STRICT_EXIT_CODE.allowing(allow)) == []
+    assert host.judgement.counted(STRICT.allowing(allow)) == []
 
 
 def test_the_setting_in_the_summary_of_backpack_cures_it(tmp_path):

@@ -10,7 +10,7 @@ from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.trials.extended_trial import ExtendedTrial
 from tests.commands import decmesh as command
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_forked_workers")]
 MARGINAL = """extends = "paper"
 run = {tick_ms = 2, duration_s = 0.004}
 board.ankle = {initial_deg = -0.1, servo.ki_per_s = 1.7}

@@ -18,6 +18,8 @@ from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.claim_spaces import claim_space
 from decmesh.tolerance.searches.results import ClaimResult
 
+pytestmark = pytest.mark.usefixtures("_forked_workers")
+
 ROBOT = 'extends = "paper"\n[run]\nduration_s = 1.0\n'
 CLAIM = "motor-stuck knee=900ms"
 NARROWER = {

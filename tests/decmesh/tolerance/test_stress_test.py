@@ -22,6 +22,8 @@ from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import FAULTS
 from tests.decmesh.tolerance.models import FELL, ModelPool, Pool, problems_of
 
+pytestmark = pytest.mark.usefixtures("_in_empty_folder")
+
 POLE = """
 controller = "servo:Servo"
 run.duration_s = 0.3

@@ -20,6 +20,7 @@ from tests.module_agent.step.projects import _cache, needs_compiler, project  # 
 
 # ruff: noqa: F811 - the fixture is imported
 pytestmark = [pytest.mark.slow, needs_compiler]
+pytestmark += [pytest.mark.usefixtures("_in_empty_folder", "_forked_workers")]
 KEY, UNJUDGED = "board.*.clock.counts_from_boot", "unjudged-elections"
 SHARED_CLOCK_BOARD = Path(__file__).with_name("shared_clock_board.c")
 """The template `minimal` of release 0.7.0."""

@@ -14,7 +14,7 @@ import decmesh
 from tests import commands
 from tests.decmesh.emulation import needs_mujoco
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_forked_workers")]
 
 SHAPES = [
     *(

@@ -8,7 +8,7 @@ import decmesh
 from tests.decmesh.metrics.corpus import protocols
 from tests.decmesh.metrics.corpus.fault_plans import ALL_FAULTS, LINK_FAULTS, random_faults, robot
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_in_empty_folder", "_forked_workers")]
 
 EXCLUSIVE = {"require": ["overlap_ms == 0"]}
 

@@ -40,7 +40,9 @@ def test_only_the_edit_of_another_writer_withdraws_a_pass(tmp_path, monkeypatch,
     monkeypatch.chdir(tmp_path)
     (tmp_path / "law.py").write_text(LAW.format(action=action))
     (tmp_path / "gain.txt").write_text("220")
-    scenario = load("paper", ["run.duration_s=0.5", "board.knee.controller=law:Law"])
+    scenario = load(
+        "paper", ["run.duration_s=0.5", "run.tick_ms=2", "board.knee.controller=law:Law"]
+    )
     with observed(tmp_path):
         run = OwnRun(scenario, frozenset(), 0).evaluate()
     reasons = run.counted(run.test_gate(()))

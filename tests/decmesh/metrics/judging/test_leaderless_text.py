@@ -14,6 +14,8 @@ from decmesh.recording.trajectory import simulated
 from decmesh.tolerance.views.claim_text import claim_result
 from tests import commands
 
+pytestmark = pytest.mark.usefixtures("_forked_workers")
+
 BRAKED = 'extends = "paper"\nrun.duration_s = 2\nunattended.how = "braked"\n'
 DEAF_HIP = """election.protocol = "quorum"
 event = [{ at_s = 1.55, do = "cut", link = "knee-hip", one_way = true }]
