@@ -17,6 +17,9 @@ from numpy.typing import NDArray
 
 from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
+from module_agent.firmware.config import board_config
+from module_agent.firmware.control.servo import effective_gains
+from module_agent.firmware.sensing.kinematics import NO_MASS
 from plant_server.body.articulated import ShortChain
 from plant_server.body.body import Body
 from protocol.robot.gains import load_stiffness_nm_rad
@@ -279,6 +282,12 @@ def test_a_straight_body_gives_the_gains_of_table_i() -> None:
     assert trunk_only_nm_rad == pytest.approx(220.725, rel=1e-12)
     table_i = [board.servo.kp_nm_rad for board in boards]
     assert table_i == pytest.approx((ankle, trunk_only_nm_rad, hip), abs=6e-3)
+
+
+def test_a_custom_law_gets_the_gains_of_table_i_times_g_servo() -> None:
+    config = board_config(load("paper", ["board.ankle.servo.g_servo=0.5"]), "ankle")
+    expected = 0.5 * 465.98, 0.5 * 116.49, 0.5 * 0.2 * 465.98, 0.8 * 465.98
+    assert effective_gains(config, NO_MASS) == pytest.approx(expected)
 
 
 def test_winners_change_in_the_compared_runs(tmp_path: Path) -> None:

@@ -37,7 +37,7 @@ from tests.decmesh.emulation import needs_emulator, needs_mujoco
 from tests.decmesh.evaluation.test_agreement import GENTLE, PLANS, running
 from tests.decmesh.metrics.network import stateful_rules
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_in_empty_folder")]
 SHORT = "run.duration_s=0.2", "election.period_s=0.02", "unattended.how=braked"
 ROBOTS = {
     Needs.NOTHING: ("paper", *GENTLE),
@@ -157,8 +157,8 @@ def test_the_other_measures_are_rejected_in_process(needs):
     ("protocol", "text", "value"),
     [
         # After the cut, the next epoch starts at 200 ms and decides at 204 ms. The end is 600 ms.
-        ("max-consensus", "overlap_ms == 0", 396),
-        ("max-consensus", "leader_max_ms <= 150", 400),
+        pytest.param("max-consensus", "overlap_ms == 0", 396, marks=pytest.mark.core),
+        pytest.param("max-consensus", "leader_max_ms <= 150", 400, marks=pytest.mark.core),
         ("quorum", "overlap_ms == 0", None),
         ("quorum", "leader_max_ms <= 150", None),
         (f"{stateful_rules.__name__}:Plain", "several_enabled == 0", 20 / 30),

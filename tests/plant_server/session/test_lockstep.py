@@ -1,6 +1,7 @@
 """The tick barrier: replies count in any order, and invalid ones never reach the body."""
 
 from collections import Counter
+from itertools import permutations
 from math import inf, nan
 from typing import Any
 
@@ -138,6 +139,44 @@ def test_order_and_duplicates_of_replies_have_no_effect(data: st.DataObject) -> 
     assert chaotic.plant.rejected == expected
     assert chaotic.plant.actuators.saturated == orderly.plant.actuators.saturated == 1
     assert orderly.plant.outcome(0.0) == chaotic.plant.outcome(0.0)
+
+
+@pytest.mark.parametrize("order", list(permutations(range(3))))
+def test_the_barrier_waits_for_every_board(order: tuple[int, ...]) -> None:
+    lockstep = plant()
+    open_tick(lockstep)
+    for replied, board in enumerate(order):
+        assert (lockstep.waiting, lockstep.waiting_for) == (True, sorted(order[replied:]))
+        reply(lockstep, board)
+    assert (lockstep.waiting, lockstep.waiting_for) == (False, [])
+
+
+@pytest.mark.parametrize("has_replied", [False, True])
+def test_a_board_leaves_in_the_first_tick_that_it_has_not_answered(*, has_replied: bool) -> None:
+    lockstep = plant()
+    open_tick(lockstep)
+    if has_replied:
+        reply(lockstep, KNEE)
+    lockstep.unplug_midway(KNEE)
+    assert lockstep.waiting_for == [0, HIP]
+    reply(lockstep, 0)
+    reply(lockstep, HIP)
+    assert bool(lockstep.close().answers[KNEE]) == has_replied
+    assert lockstep.plant.roster.present(KNEE) == has_replied
+    assert [board for board, _ in lockstep.open()] == [0, HIP]
+
+
+@pytest.mark.parametrize(("torque_nm", "reported"), [(5.0, []), (9.0, [0])])
+def test_an_old_reply_is_reported_unless_it_is_a_retransmission(torque_nm, reported) -> None:
+    lockstep = plant()
+    open_tick(lockstep)
+    lockstep.receive_torque(0, answer(0, 5.0))
+    reply(lockstep, KNEE)
+    reply(lockstep, HIP)
+    lockstep.close()
+    open_tick(lockstep)
+    assert not lockstep.receive_torque(0, answer(0, torque_nm))
+    assert list(lockstep.take_rejections()) == reported
 
 
 def test_only_the_first_reply_of_a_tick_counts() -> None:

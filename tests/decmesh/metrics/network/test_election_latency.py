@@ -8,7 +8,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.measures.table import MEASURES
 from decmesh.metrics.measures.values import lower_bounds
 from decmesh.metrics.network.election_columns import election_columns
-from decmesh.metrics.network.election_latency import election_latency, plant_waiting
+from decmesh.metrics.network.election_latency import decision_ticks, election_latency, plant_waiting
 from decmesh.recording.epochs import epochs
 from decmesh.recording.export import tables
 from decmesh.recording.reading import read_recording
@@ -130,6 +130,13 @@ def test_a_board_that_is_always_late_prevents_agreement():
     run = recordings.run("paper", "run.duration_s=0.25", f"board.ankle.clock.overrun_at_s={late_s}")
     assert RunAnalysis(run).measure("agreed") == 0.0
     assert RunAnalysis(run).measure("decision_max_ms") is None
+
+
+def test_the_decision_does_not_wait_for_a_board_that_never_decides():
+    late_s = [tick / 1000 for tick in range(100, 250)]
+    overruns = f"board.ankle.clock.overrun_at_s={late_s}", "board.hip.clock.overrun_at_s=[0.102]"
+    run = recordings.run("paper", "run.duration_s=0.25", *overruns)
+    assert decision_ticks(run, epochs(run)).tolist() == [2, 103, 202]
 
 
 def test_recovery_lasts_until_the_next_correct_decision(tmp_path):
