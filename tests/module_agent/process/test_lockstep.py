@@ -107,3 +107,14 @@ def test_reconnection_retransmits_the_last_two_link_frames() -> None:
     knee.membership.handle((MATCHING, None))
     assert network.sent_links == [first.links, second.links]
     assert network.sent[-1] is second
+
+
+def test_an_observation_that_overtakes_the_enrolment_reply_is_answered() -> None:
+    network = FakeNetwork()
+    knee = loop(network)
+    knee.inbox.events.put(sample(observation(KNEE, -DELAY_TICKS)))
+    knee.process_next()
+    knee.membership.board = board = knee.make_board(RUN, 1)
+    knee.begin(board)
+    knee.process_next()
+    assert len(network.sent) == 1

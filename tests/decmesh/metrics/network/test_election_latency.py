@@ -147,6 +147,24 @@ def test_recovery_lasts_until_the_next_correct_decision(tmp_path):
     assert RunAnalysis(run).measure("recovery_ms") == 52.0
 
 
+def test_recovery_counts_an_election_that_is_open_at_the_heal(tmp_path):
+    cut = '{at_s = 0.05, do = "cut", link = "ankle-knee", duration_s = 0.051}'
+    assert RunAnalysis(with_events(tmp_path, cut)).measure("recovery_ms") == 1.0
+
+
+def test_a_plug_does_not_count_the_elections_of_its_successor(tmp_path):
+    unplug = '{{at_s = {}, do = "unplug", joint = "knee", duration_s = 0.1}}'.format
+    run = with_events(tmp_path, f"{unplug(0.02)}, {unplug(0.15)}")
+    plugs = RunAnalysis(run).summary["plugs"]
+    assert [plug["first_election_s"] for plug in plugs] == [None, 0.052]
+
+
+def test_contested_latency_includes_elections_of_one_round(tmp_path):
+    run = with_events(tmp_path, '{at_s = 0.05, do = "unplug", joint = "hip"}')
+    stats = RunAnalysis(run).summary["consensus"]
+    assert stats["contested_latency_ms"] == {"p50": 1.0, "p99": 2.0, "max": 2.0}
+
+
 def test_a_heal_that_leaves_another_cut_has_no_recovery(tmp_path):
     cut = '{at_s = 0.05, do = "cut", link = "all"}, {at_s = 0.2, do = "heal", link = "knee-hip"}'
     run = with_events(tmp_path, cut)

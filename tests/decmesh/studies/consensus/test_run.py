@@ -12,6 +12,7 @@ from rich.console import Console
 from decmesh.studies.consensus.case import Epoch
 from decmesh.studies.consensus.figure import consensus_figure
 from decmesh.studies.consensus.network import BatchResult, EpochBatch, run_batch, split_into_batches
+from decmesh.studies.consensus.process_reports import Votes
 from decmesh.studies.consensus.processes import boards_max
 from decmesh.studies.consensus.run import ConsensusRow, grid, quantiles_of, rows, write_csv
 from decmesh.studies.consensus.table import rounds_table, wall_table
@@ -241,3 +242,19 @@ def test_too_many_processes_for_the_machine_are_rejected(
     assert process.returncode == 2
     assert f"{too_many} boards are too many processes" in process.stderr
     assert not (tmp_path / "none").exists()
+
+
+def test_the_decision_takes_r_rounds_even_if_agreement_takes_more() -> None:
+    case = CASES[1]
+    (row,) = rows([case], [BatchResult(case, [Epoch(0, 5, 2)])])
+    assert (row.rounds, row.decision_ms.max, row.latency_ms.max) == (2, 2.0, 5.0)
+
+
+def test_wall_time_of_a_rule_ends_when_the_last_board_has_the_maximum() -> None:
+    """Board 2 is the most urgent, and a round takes 1 ms."""
+    votes = Votes(CASES[0]._replace(watched_rounds=2))
+    for board in range(3):
+        best = [min(board + round_, 2) for round_ in range(3)]
+        sent = [[[1, round_, [each, each]], round_ * 10**6] for round_, each in enumerate(best)]
+        epoch = votes.add(board, json.dumps([1, sent, board == 2, None]))
+    assert (epoch.agreed_round, epoch.wall_ms) == (2, 2.0)
