@@ -17,7 +17,7 @@ from protocol.robot.scenario import next_run_id, run_id
 from protocol.robot.structure import Adjacency
 from protocol.wire.enrolment import EnrolmentReply, EnrolmentRequest, EnrolmentVerdict
 from protocol.wire.frames import VERSION
-from protocol.wire.wire_features import THIRD_RULES_BIT, missing_features
+from protocol.wire.wire_features import FAILSAFE_BITS, FAILSAFE_BITS_BY_RULES, missing_features
 
 
 @dataclass(slots=True)
@@ -46,13 +46,14 @@ class Enrolment:
         digest: bytes,
         features: int = 0,
         dispensable: int = 0,
-        second_rules_digest: bytes | None = None,
+        earlier_rules: dict[bytes, int] | None = None,
     ) -> None:
         self.rig = rig
         self.joints = joints
         self.adjacency = adjacency
         self.digest = digest
-        self._second_rules_digest = second_rules_digest
+        self._earlier_rules = earlier_rules or {}
+        """By digest, the earlier failsafe rules with which a board may have this scenario."""
         self.features = features
         """Mask of the features that boards must declare."""
         self._dispensable = dispensable
@@ -139,8 +140,8 @@ class Enrolment:
         return bool(self.seats[sender].links_up >> link & 1)
 
     def _has_scenario(self, request: EnrolmentRequest) -> bool:
-        if request.scenario_digest == self._second_rules_digest:
-            return not request.features & THIRD_RULES_BIT
+        if rules := self._earlier_rules.get(request.scenario_digest):
+            return not request.features & FAILSAFE_BITS & ~FAILSAFE_BITS_BY_RULES[rules]
         return request.scenario_digest == self.digest
 
     def _wire_mismatch(self, request: EnrolmentRequest) -> str | None:

@@ -25,14 +25,16 @@ from pathlib import Path
 from typing import IO, Any
 
 from protocol.process.xdg import xdg_folder
-from protocol.robot.scenario import Scenario, canonical, for_boards, with_second_rules
+from protocol.robot.scenario import Scenario, canonical, for_boards, with_earlier_rules
 from protocol.wire.wiring import Rig
 
 USER = "decmesh"
 """The Zenoh user name of all processes. Only the password authenticates them."""
 SECRET_BYTES = 16
-SECOND_RULES_SCENARIO = "board-scenario-rules-2.json"
-"""The name of a file with the result of `with_second_rules`."""
+EARLIER_RULES_FILES = {rules: f"board-scenario-rules-{rules}.json" for rules in (2, 3)}
+"""The names of the files with the results of `with_earlier_rules`."""
+OPTIONS_KEYS = {4: "fourth_rules_options", 3: "third_rules_options", 2: "board_options"}
+"""A rig file's key for each version of the failsafe rules. A board takes the newest present."""
 
 _OPEN = os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 
@@ -108,8 +110,7 @@ def describe_rig(rig: Rig, scenario: str, run_folder: Path | None) -> dict[str, 
 def shared_scenario(scenario: Scenario, *, by_hand: bool) -> Iterator[dict[str, Any]]:
     """Keep a copy of a robot's scenario, and yield the rig file's keys for `decmesh board`.
 
-    Releases up to 0.6.0 read only `board_options`, so that key names a copy that 0.5.0 accepts.
-    Raises `OSError`.
+    Each key names a copy that all releases with that key accept. Raises `OSError`.
     """
     # A subfolder, because every JSON file in the rig folder counts as a rig file.
     folder = rig_folder() / f"{scenario.rig.base_port}.scenario"
@@ -117,10 +118,10 @@ def shared_scenario(scenario: Scenario, *, by_hand: bool) -> Iterator[dict[str, 
     folder.mkdir(mode=0o700)
     try:
         options = _write_copy(folder / "scenario.json", for_boards(scenario))
-        entry = {"board_options": options, "by_hand": by_hand}
-        if (earlier := with_second_rules(scenario)) is not None:
-            entry["third_rules_options"] = options
-            entry["board_options"] = _write_copy(folder / SECOND_RULES_SCENARIO, earlier)
+        key = OPTIONS_KEYS[max(scenario.failsafe.rules, min(OPTIONS_KEYS))]
+        entry = {key: options, "by_hand": by_hand}
+        for rules, earlier in with_earlier_rules(scenario).items():
+            entry[OPTIONS_KEYS[rules]] = _write_copy(folder / EARLIER_RULES_FILES[rules], earlier)
         with suppress(FileNotFoundError):  # The working directory may have been deleted.
             entry["directory"] = str(Path.cwd())
         yield entry

@@ -22,7 +22,7 @@ from protocol.robot.added_keys import to_tables
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.decode_errors import json_problem
 from protocol.robot.election_protocols import ProtocolName
-from protocol.robot.failsafe import SECOND
+from protocol.robot.failsafe import SECOND, THIRD
 from protocol.robot.scenario_conflicts import conflicts
 from protocol.robot.settings import (
     FRICTION_MAX,
@@ -137,14 +137,17 @@ def for_boards(scenario: Scenario) -> Scenario:
     return scenario if rig == scenario.rig else structs.replace(scenario, rig=rig)
 
 
-def with_second_rules(scenario: Scenario) -> Scenario | None:
-    """Return the scenario for a board of 0.5.0, which rejects version 3 of the failsafe rules.
+def with_earlier_rules(scenario: Scenario) -> dict[int, Scenario]:
+    """Return the scenarios for boards that reject its version of the failsafe rules, newest first.
 
-    None if it has an earlier version. The digest differs, so the plant accepts both.
+    Release 0.9.0 reads up to version 3, and 0.5.0 up to version 2. The digests differ, so the plant
+    accepts each.
     """
-    if not scenario.failsafe.operational or scenario.failsafe.rules <= SECOND.rules:
-        return None
-    return structs.replace(for_boards(scenario), failsafe=SECOND)
+    return {
+        earlier.rules: structs.replace(for_boards(scenario), failsafe=earlier)
+        for earlier in (THIRD, SECOND)
+        if scenario.failsafe.operational and earlier.rules < scenario.failsafe.rules
+    }
 
 
 def digest_input(scenario: Scenario) -> bytes:

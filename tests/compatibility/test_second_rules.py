@@ -1,4 +1,4 @@
-"""A board of 0.5.0, which cannot read version 3 of the rules, joins a robot that states it."""
+"""Boards of 0.5.0 and 0.9.0 join a robot that states rules which they cannot read."""
 
 import json
 import sys
@@ -22,10 +22,13 @@ EARLIER_BOARD = """
 import json, os, sys
 joint, scenario = sys.argv[1:]
 with open(scenario) as file:
-    if json.load(file)["failsafe"].get("rules") == 3:
+    if json.load(file)["failsafe"].get("rules", 2) >= 3:
         sys.exit("failsafe.rules: 3 is not a valid choice")
 os.execv(sys.executable, [sys.executable, "-m", "module_agent", joint, "--scenario", scenario])
 """
+FOURTH = [MODE, "failsafe.rules=4"]
+BOARDS = {2: EARLIER_BOARD, 3: EARLIER_BOARD.replace("3", "4")}
+"""By the newest version that they read."""
 
 
 def program(folder, source=EARLIER_BOARD):
@@ -47,10 +50,18 @@ def test_only_the_key_that_earlier_releases_read_names_version_2(name, monkeypat
         assert Path(started[-1]).read_bytes() == canonical(load(name, THIRD))
 
 
+def test_each_key_of_a_rig_file_names_its_version(monkeypatch, tmp_path):
+    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
+    keys = {"board_options": SECOND, "third_rules_options": THIRD, "fourth_rules_options": FOURTH}
+    with shared_scenario(load("chain", FOURTH), by_hand=True) as entry:
+        for key, settings in keys.items():
+            assert Path(entry[key][1]).read_bytes() == canonical(load("chain", settings))
+
+
 def test_only_a_program_that_reads_version_3_has_an_earlier_scenario():
     def earlier(name, settings, key, *words):
         scenario = load(name, [*settings, f"{key}.command={json.dumps(['board', *words])}"])
-        return earlier_scenario(scenario, key.split(".")[-1])
+        return earlier_scenario(scenario, key.split(".")[-1], 2)
 
     assert earlier("paper", SECOND, "board.hip", "{scenario}") is None
     assert earlier("paper", THIRD, "board.hip", "{board}") is None
@@ -62,8 +73,9 @@ def test_only_a_program_that_reads_version_3_has_an_earlier_scenario():
 
 @pytest.mark.slow
 @pytest.mark.processes
-def test_conform_tests_it_with_version_2(tmp_path):
-    words = program(tmp_path)
-    robot = ScriptedRobot("paper", THIRD, "hip")
+@pytest.mark.parametrize(("stated", "rules"), [(THIRD, 2), (FOURTH, 2), (FOURTH, 3)])
+def test_conform_tests_it_with_its_newest_version(tmp_path, stated, rules):
+    words = program(tmp_path, BOARDS[rules])
+    robot = ScriptedRobot("paper", stated, "hip")
     chosen = for_program(robot, lambda script: run_script(script, words, tmp_path))
-    assert chosen.full_scenario.failsafe.rules == 2
+    assert chosen.full_scenario.failsafe.rules == rules

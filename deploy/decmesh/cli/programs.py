@@ -94,12 +94,13 @@ def _become_board(arguments: list[str]) -> None:
 def _join_plant(joint: str, selector: Text) -> list[str]:
     """Wait for a plant, choose the working folder, and return the options for its scenario."""
     from decmesh.launch.waiting import wait_for_plant
+    from protocol.process.rig_folder import OPTIONS_KEYS
 
     entry = wait_for_plant(joint, selector, log)
     address = f"{entry['host']}:{entry['base_port']}"
     log(f"joining the plant at {address} ({entry['scenario']})")
-    if "board_options" in entry:
-        options = list(entry.get("third_rules_options", entry["board_options"]))
+    if keys := [key for key in OPTIONS_KEYS.values() if key in entry]:
+        options = list(entry[keys[0]])
         enter_board_folder(joint, options[1], Path(entry.get("directory", os.curdir)))
         return options
     if (file := Path(entry["run"]) / SCENARIO).is_file():  # The launcher of an earlier release.

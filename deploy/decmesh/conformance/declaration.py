@@ -2,13 +2,12 @@
 
 from collections.abc import Callable
 from contextlib import suppress
-from functools import partial
+from itertools import chain
 
 from decmesh.conformance.comparison import ScriptRun
 from decmesh.conformance.script import Script
 from decmesh.conformance.script_builders import ScriptedRobot, nominal
-from protocol.robot.failsafe import SECOND
-from protocol.robot.scenario import with_second_rules
+from protocol.robot.scenario import with_earlier_rules
 from protocol.wire.enrolment import decode_request
 from protocol.wire.frames import ProtocolError
 from protocol.wire.wire_features import declared_failsafe
@@ -31,14 +30,17 @@ def in_declared_mode(robot: ScriptedRobot, declared: Callable[[], int | None]) -
 
 
 def for_program(robot: ScriptedRobot, run_script: Callable[[Script], ScriptRun]) -> ScriptedRobot:
-    """Like `in_declared_mode`, for a program. One of 0.5.0 enrols only without version 3."""
-    if with_second_rules(robot.full_scenario) is None:
-        return in_declared_mode(robot, partial(enrolled_features, robot, run_script))
-    if (features := enrolled_features(robot, run_script)) is None:
-        settings = [*robot.settings, f"failsafe.rules={SECOND.rules}"]
-        earlier = ScriptedRobot(robot.source, settings, robot.joint)
-        features = enrolled_features(earlier, run_script)
-    return in_declared_mode(robot, lambda: features)
+    """Like `in_declared_mode`, for a program. It may enrol only with rules that it can read."""
+    if not robot.full_scenario.failsafe.operational:
+        return robot
+    earlier = (
+        ScriptedRobot(robot.source, [*robot.settings, f"failsafe.rules={rules}"], robot.joint)
+        for rules in with_earlier_rules(robot.full_scenario)
+    )
+    for offered in chain([robot], earlier):
+        if (features := enrolled_features(offered, run_script)) is not None:
+            break
+    return robot if features is None else in_declared_mode(offered, lambda: features)
 
 
 def enrolled_features(

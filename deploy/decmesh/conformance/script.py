@@ -18,6 +18,7 @@ from module_agent.firmware.config import board_config, board_file
 from module_agent.firmware.enrolment import EnrolmentClient, FinishedError
 from module_agent.firmware.firmware import Actuation, RepeatedObservationError, ReplacedError
 from protocol.robot.scenario import Scenario
+from protocol.wire.board_file import BoardFile
 from protocol.wire.enrolment import EnrolmentReply, EnrolmentVerdict, encode_enrolment
 from protocol.wire.frames import (
     VERSION,
@@ -248,7 +249,7 @@ def record_scripts(scenario: Scenario, *, ticks: int = 2**31) -> dict[tuple[str,
 def to_json(script: Script) -> dict[str, Any]:
     """Convert a script to its JSON form."""
     board = board_file(script.scenario, script.joint)._asdict()
-    for key in ("neighbour_timeout_ticks", "failsafe_rules"):
+    for key in BoardFile._fields[BoardFile._fields.index("neighbour_timeout_ticks") :]:
         if not board[key]:
             del board[key]  # Released vectors lack the key.
     return {"board": board, "steps": [_step(*step) for step in script.steps]}

@@ -17,7 +17,8 @@ from decmesh.scenario.user_code.programs import fill_placeholders
 from module_agent.firmware.config import board_file
 from protocol.process.credentials import with_credentials
 from protocol.process.interpreter import module_command
-from protocol.robot.scenario import Scenario, with_second_rules
+from protocol.robot.failsafe import SECOND
+from protocol.robot.scenario import Scenario, with_earlier_rules
 from protocol.wire.access import board_access
 from protocol.wire.board_file import encode_board_file
 from protocol.wire.wiring import board_session, rig_of
@@ -66,13 +67,13 @@ def program_command(scenario: Scenario, joint: str, *, file: Path) -> list[str]:
     return fill_placeholders(scenario.rig.commands[joint], values)
 
 
-def earlier_scenario(scenario: Scenario, joint: str) -> Scenario | None:
-    """Return the `{scenario}` of a joint's program if it is a board of 0.5.0; None if the same."""
+def earlier_scenario(scenario: Scenario, joint: str, rules: int) -> Scenario | None:
+    """Return the `{scenario}` of a joint's program with earlier failsafe rules, if there is one."""
     reads_it = any("{scenario}" in word for word in scenario.rig.commands.get(joint, ()))
-    earlier = with_second_rules(scenario) if reads_it else None
-    if earlier is None or not earlier.has_two_legs:
+    earlier = with_earlier_rules(scenario).get(rules) if reads_it else None
+    if earlier is None or earlier.failsafe != SECOND or not earlier.has_two_legs:
         return earlier
-    # That release rejects programs on two legs. A board needs their list only to record them.
+    # Release 0.5.0 rejects programs on two legs. A board needs their list only to record them.
     return replace(earlier, rig=replace(earlier.rig, commands={}))
 
 

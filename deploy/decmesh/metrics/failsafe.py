@@ -16,12 +16,14 @@ from protocol.robot.events import (
     EarlierRules,
     SecondRules,
     SensorFault,
+    ThirdRules,
 )
 from protocol.robot.failsafe import (
     BASIC_BOARD_NOTE,
     EARLIER_RULES_NOTE,
     SECOND,
     SECOND_RULES_NOTE,
+    THIRD_RULES_NOTE,
     FailsafeMode,
 )
 from protocol.robot.states import FAIL_OPERATIONAL, ON_WIRE, State
@@ -51,6 +53,8 @@ class FailsafeSummary(NamedTuple):
     """Joints whose board followed version 2 because it did not declare version 3."""
     advises_rules: bool = False
     """Whether the run used version 2 and had a fault that version 3 handles better."""
+    third_rules_boards: Sequence[str] = ()
+    """Joints whose board followed version 3 because it did not declare version 4."""
 
 
 def failsafe_summary(run: Trajectory) -> FailsafeSummary:
@@ -69,7 +73,8 @@ def failsafe_summary(run: Trajectory) -> FailsafeSummary:
     }
     basic, earlier = _joints_with(run, BasicBoard), _joints_with(run, EarlierRules)
     mode, second = run.scenario.failsafe.mode, _joints_with(run, SecondRules)
-    return FailsafeSummary(mode, basic, times_s, earlier, second, advises_rules(run))
+    third = _joints_with(run, ThirdRules)
+    return FailsafeSummary(mode, basic, times_s, earlier, second, advises_rules(run), third)
 
 
 def advises_rules(run: Trajectory) -> bool:
@@ -113,6 +118,8 @@ def fallback_lines(failsafe: FailsafeSummary) -> Iterator[str]:
         yield f"the board of {joint} {EARLIER_RULES_NOTE}"
     for joint in failsafe.second_rules_boards:
         yield f"the board of {joint} {SECOND_RULES_NOTE}"
+    for joint in failsafe.third_rules_boards:
+        yield f"the board of {joint} {THIRD_RULES_NOTE}"
     if failsafe.advises_rules:
         yield RULES_ADVICE
 

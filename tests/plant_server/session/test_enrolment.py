@@ -17,7 +17,7 @@ from protocol.wire.enrolment import (
     encode_enrolment,
 )
 from protocol.wire.frames import VERSION
-from protocol.wire.wire_features import THIRD_RULES_BIT, required_features
+from protocol.wire.wire_features import required_features
 
 DIGEST, OTHER = b"\x11" * 32, b"\x22" * 32
 RUN = run_id(DIGEST)
@@ -242,18 +242,19 @@ def test_a_board_must_declare_the_features_that_change_the_frames(name, settings
     assert registry.decide(request(KNEE)._replace(features=15)) == accepted(1)
 
 
-def test_only_a_board_without_the_third_rules_may_have_the_digest_of_the_second():
+@pytest.mark.parametrize(("rules", "later_bit"), [(2, 512), (3, 1024)])
+def test_only_a_board_without_later_rules_may_have_the_digest_of_earlier_ones(rules, later_bit):
     registry = Enrolment(
         rig="robot",
         joints=JOINTS,
         adjacency=in_line(3).adjacency,
         digest=DIGEST,
         features=1,
-        second_rules_digest=OTHER,
+        earlier_rules={OTHER: rules},
     )
     earlier = request(KNEE)._replace(scenario_digest=OTHER)
     assert registry.decide(earlier).verdict == EnrolmentVerdict.WRONG_VERSION
-    reply = registry.decide(earlier._replace(features=1 | THIRD_RULES_BIT))
+    reply = registry.decide(earlier._replace(features=1 | later_bit))
     assert reply.verdict == EnrolmentVerdict.OTHER_SCENARIO
     assert registry.decide(earlier._replace(features=1)) == accepted(1)
 
