@@ -217,7 +217,7 @@ def test_new_writes_the_same_chain(tmp_path):
     result = commands.decmesh("new", "--joints", "5", "--json", cwd=tmp_path)
     facts = json.loads(result.stdout)
     assert (facts["stands"], len(facts["links"])) == (True, 5)
-    written, built_in = load("body.toml"), load("chain", ["body.modules=5"])
+    written, built_in = load("body.toml"), load("chain", ["body.modules=5", "failsafe.rules=4"])
     for part in ("boards", "election", "run", "failsafe"):
         assert getattr(written, part) == getattr(built_in, part)
 
