@@ -148,14 +148,14 @@ def progress(
 
 
 @contextmanager
-def spinner(label: str) -> Iterator[None]:
-    """Show a spinner in a terminal during work of unknown length."""
+def spinner(label: str) -> Iterator[Callable[[str], None]]:
+    """Show a spinner in a terminal during work of unknown length. Yield the label's setter."""
     if not err.is_terminal:
-        yield
+        yield lambda _label: None
         return
     with _displayed(SpinnerColumn(), TextColumn("{task.description}", markup=False)) as display:
-        display.add_task(one_line(label), total=None)
-        yield
+        task = display.add_task(one_line(label), total=None)
+        yield lambda label: display.update(task, description=one_line(label))
 
 
 @contextmanager

@@ -29,7 +29,7 @@ WORK_MAX = 200.0
 
 
 def with_cut_fixes(scenario: Scenario, result: Stability, apply: Apply) -> Stability:
-    """Add a verified fix to each unstable cut for which one is found."""
+    """Add a fix to each unstable cut for which one is found."""
     groups = [result.cuts, *(entry.cuts for entry in result.with_modules)]
     cuts = [cut for group in groups for cut in group]
     if all(cut.stable is not False for cut in cuts):

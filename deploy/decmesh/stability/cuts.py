@@ -40,7 +40,7 @@ class CutStability(NamedTuple):
     topples: bool = False
     """Whether the body leans over without oscillating."""
     fix: tuple[str, ...] = ()
-    """If unstable: overrides, as for `--set`, that were verified to stabilise this cut."""
+    """If unstable: overrides, as for `--set`, that stabilise this cut in the linear model."""
 
 
 def cut_loops(scenario: Scenario, robot: Scenario) -> list[CutLoop]:

@@ -10,6 +10,12 @@ Apply = Callable[[Sequence[str]], Scenario]
 """A function that loads the scenario with further overrides, or raises `ScenarioError`."""
 
 
+def merged(first: Overrides, later: Sequence[str]) -> Overrides:
+    """Return both lists in order, without the overrides that a later one replaces."""
+    replaced = {each.partition("=")[0] for each in later}
+    return *(each for each in first if each.partition("=")[0] not in replaced), *later
+
+
 def damping_overrides(scenario: Scenario, kd_nm_s_rad: dict[int, float]) -> Iterator[Overrides]:
     """Yield the ways to set K_d by board. Which key is valid depends on the scenario file."""
     gains = upright_gains(scenario.boards)
@@ -41,4 +47,4 @@ def servo_overrides(scenario: Scenario, key: str, values: dict[int, float]) -> O
     texts = {i: f"{float(f'{value:.3g}'):g}" for i, value in values.items()}
     if len(texts) == len(scenario.boards) > 1 and len(set(texts.values())) == 1:
         return (f"board.*.servo.{key}={texts[0]}",)
-    return tuple(f"board.{i}.servo.{key}={text}" for i, text in texts.items())
+    return tuple(f"board.{scenario.joints[i]}.servo.{key}={text}" for i, text in texts.items())

@@ -38,7 +38,7 @@ def rotor_overrides(scenario: Scenario) -> list[Overrides]:
     sizes = []
     for factor in ROTOR_FACTORS:
         rotor_kg_m2 = float(f"{factor * unit_kg_m2:.2g}")
-        light = [str(i) for i, each in enumerate(boards) if each.link.armature_kg_m2 < rotor_kg_m2]
+        light = [each.joint for each in boards if each.link.armature_kg_m2 < rotor_kg_m2]
         names = ["*"] if len(light) == len(boards) else light
         sizes.append(tuple(f"board.{name}.{ROTOR_KEY}={rotor_kg_m2:g}" for name in names))
     return list(dict.fromkeys(sizes))

@@ -104,7 +104,7 @@ def _stale_samples(scenario: Scenario) -> str | None:
             return (
                 f"link delay makes the data of {board.joint} {ages[i] * tick_ms:g} ms old, more"
                 f" than its lumped delay of {board.lumped_delay_ticks * tick_ms:g} ms, so the"
-                " board extrapolates; raise its lumped_delay_ms"
+                " board extrapolates"
             )
     return None
 

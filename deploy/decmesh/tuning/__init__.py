@@ -1,1 +1,1 @@
-"""The search for servo gains, and the verification that a robot stands with them."""
+"""The searches for gains and remedies, and the verification that a robot stands with them."""

@@ -4,19 +4,21 @@ from collections.abc import Iterator
 from importlib.util import find_spec
 
 from decmesh.metrics.judging.follow_up import is_built_in
+from decmesh.progress import spinner
 from decmesh.scenario.two_legs.holders import ROTOR_SHARE_MIN, default_rotor_kg_m2
+from decmesh.stability.bus import is_overloaded
 from decmesh.stability.overrides import Apply, Overrides
-from decmesh.stability.stability import SidewaysStability, Stability
+from decmesh.stability.stability import SidewaysStability, Stability, is_unstable
 from decmesh.tuning.gains import KINDS
 from decmesh.tuning.sideways import SidewaysTest
 from decmesh.tuning.sideways_gains import body_gains, candidates
+from decmesh.tuning.trial_run import TICK_MIN_S, trial_obstacle
 from module_agent.assembly import SANDBOXED, CustomParts
 from protocol.robot.leg_rules import CURRENT_LEG_RULES
 from protocol.robot.scenario import Scenario, ScenarioError
 
 CANDIDATES_MAX = 4
 """Each costs a simulation, so `check` leaves the others to `tune`."""
-TICK_MIN_S = 1e-4
 
 
 def with_sideways(
@@ -30,14 +32,16 @@ def with_sideways(
     if (hindrance := _hindrance(scenario, planar, may_execute=custom is not None)) is not None:
         return planar._replace(sideways=SidewaysStability(None, f"not analysed: {hindrance}"))
     custom = custom or SANDBOXED
-    if False in (planar.stable, planar.stable_with_elections):
-        sideways = SidewaysStability(None, "not analysed: the planar robot is not stable")
-        needs_advice = bool(planar.advice)
-    else:
-        sideways = SidewaysTest(scenario, custom).verdict
-        needs_advice = bool(planar.advice) or not sideways.stable
-    advice = _advice(scenario, planar.advice, apply, custom) if needs_advice else ()
-    return planar._replace(sideways=sideways, advice=advice)
+    with spinner("testing the sideways balance"):
+        if is_unstable(planar):
+            sideways = SidewaysStability(None, "not analysed: the planar robot is not stable")
+            needs_advice = bool(planar.advice)
+        else:
+            sideways = SidewaysTest(scenario, custom).verdict
+            needs_advice = bool(planar.advice) or not (sideways.stable or is_overloaded(scenario))
+        advice = _advice(scenario, planar.advice, apply, custom) if needs_advice else ()
+    unconfirmed = trial_obstacle(scenario) if advice else planar.unconfirmed
+    return planar._replace(sideways=sideways, advice=advice, unconfirmed=unconfirmed)
 
 
 def _hindrance(scenario: Scenario, planar: Stability, *, may_execute: bool) -> str | None:

@@ -9,8 +9,8 @@ from typer.testing import CliRunner
 from decmesh.api.scenario import EditableScenario
 from decmesh.cli.application import app
 from decmesh.scenario.load import load
-from decmesh.stability.advice import stability_with_advice
 from decmesh.stability.switched import switched_stability
+from tests.decmesh.stability.advised import stability_with_advice
 from tests.decmesh.stability.bodies import chain
 from tests.decmesh.stability.random_bodies import long_run
 

@@ -174,7 +174,7 @@ def test_cuts_are_analysed_with_each_module():
     lines = cut_lines(load("add-module"), result)
     assert lines[0] == "with one link cut (basic mode): 6 stable, 2 unstable"
     assert lines[1].startswith("  ankle-knee with head in neck: knee oscillates at 23.4 Hz")
-    assert lines[-1] == f"  verified fix: --set {OPERATIONAL}"
+    assert lines[-1] == f"  expected fix (linear model only): --set {OPERATIONAL}"
 
 
 @pytest.mark.slow

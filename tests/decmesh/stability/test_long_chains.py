@@ -8,6 +8,7 @@ import pytest
 from decmesh.cli import tuning
 from decmesh.scenario.load import load
 from decmesh.stability import advice, stability_text
+from decmesh.stability.advice_text import advice_lines
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.cuts import skipped_cuts
 from decmesh.stability.margins import joint_edges
@@ -18,6 +19,7 @@ from decmesh.stability.rotor_advice import changes_rotors, rotor_overrides
 from decmesh.stability.stability import Stability
 from decmesh.stability.switched import switched_stability
 from protocol.robot.gains import with_upright_gains
+from tests.decmesh.stability.advised import stability_with_advice
 from tests.decmesh.stability.bodies import chain, four_joints
 
 GIVEN_GAINS = ["board.*.servo.kp_nm_rad=1", "board.*.servo.kd_nm_s_rad=50"]
@@ -37,7 +39,7 @@ def test_rotors_keep_the_elections(tmp_path, monkeypatch, joints, gains, needs_s
         settings = ["run.substeps=auto", f"board.*.lumped_delay_ms={joints}", *gains]
         return load(source, [*settings, *overrides])
 
-    overrides = advice.stability_with_advice(apply(()), apply).advice
+    overrides = stability_with_advice(apply(()), apply).advice
     assert changes_rotors(overrides)
     assert ("board.*.controls=body-sway" in overrides) == needs_sway
     assert apply(overrides).election.enabled
@@ -56,7 +58,7 @@ def test_a_given_rotor_is_never_reduced(tmp_path):
 
 @pytest.mark.parametrize("key", ["actuator.armature_kg_m2", "servo.kd_s"])
 def test_only_a_rotor_is_called_hardware(key):
-    *notes, last = stability_text.advice_lines(Stability(False, advice=(f"board.0.{key}=1",)))
+    *notes, last = advice_lines(load("paper"), Stability(False, advice=(f"board.0.{key}=1",)))
     assert last.endswith(f"--set board.0.{key}=1")
     assert ("hardware" in "".join(notes)) == key.startswith("actuator")
 

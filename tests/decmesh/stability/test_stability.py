@@ -42,8 +42,8 @@ def test_excessive_kd_is_named_with_its_stable_range() -> None:
     assert result.culprit == "hip"
     assert line.startswith("loop not stable: hip oscillates at 28 Hz")
     assert "13.1 ms" in line
-    assert "board.2.servo.kd_nm_s_rad between 0.412 and 61.1" in line
-    assert line.endswith("or board.2.lumped_delay_ms of at most 4")
+    assert "board.hip.servo.kd_nm_s_rad between 0.412 and 61.1" in line
+    assert line.endswith("or board.hip.lumped_delay_ms of at most 4")
     assert [joint.bounded for joint in result.joints] == [False, False, True]
 
 
@@ -68,7 +68,7 @@ def test_untuned_gains_of_four_joints_destabilise_the_knee(tmp_path: Path) -> No
     scenario = load(four_joints(tmp_path))
     result = stability(scenario)
     assert (result.stable, result.culprit) == (False, "knee")
-    assert "board.1.servo.kd_nm_s_rad below 28.5" in verdict(scenario, result)
+    assert "board.knee.servo.kd_nm_s_rad below 28.5" in verdict(scenario, result)
 
 
 @pytest.mark.slow
@@ -118,7 +118,7 @@ def test_delays_at_their_minimum_are_not_reported_as_too_long() -> None:
 def test_shorter_delay_is_the_only_remedy_for_an_excessive_one() -> None:
     scenario = load("paper", ["board.0.lumped_delay_ms=300"])
     line = verdict(scenario, stability(scenario))
-    assert line.endswith(" stable with board.0.lumped_delay_ms of at most 123")
+    assert line.endswith(" stable with board.ankle.lumped_delay_ms of at most 123")
 
 
 def test_model_with_too_many_states_is_not_analysed() -> None:

@@ -1,0 +1,189 @@
+"""The verdict of `check` on late frames, and its search for one complete remedy.
+
+1. Advice is verified only if the advised robot has passed a trial run. In every other case,
+   `Stability.unconfirmed` has the reason. Advice with which a trial falls or shakes is withheld.
+2. A remedy changes the network if that suffices, and gains or motors only on a bus that carries all
+   frames.
+3. A problem that the robot has on ideal links too is not blamed on its network.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from functools import cached_property
+from itertools import islice
+
+from msgspec.structs import replace
+
+from decmesh.metrics.judging import gates
+from decmesh.metrics.judging.judgement import Reason
+from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.stability.advice import LegStability, least_stable_leg, stabilising_overrides
+from decmesh.stability.bus import delay_overrides, is_overloaded, without_bus
+from decmesh.stability.closed_loop import ClosedLoop, unsupported
+from decmesh.stability.late_links import lasting_delays, late_ticks, waiting_overrides
+from decmesh.stability.network_remedies import network_remedies
+from decmesh.stability.overrides import Apply, Overrides, merged
+from decmesh.stability.stability import (
+    LATE_SAMPLES,
+    Stability,
+    decided,
+    has_problem,
+    is_unstable,
+    not_analysed,
+)
+from decmesh.stability.switched import LARGE_STATES, switched_stability
+from decmesh.tuning.trial_run import trial_obstacle, trial_problems
+from protocol.robot.occupancy import fixed_robot
+from protocol.robot.scenario import Scenario, ScenarioError
+
+REMEDIES_MAX = 7
+"""Each costs a trial run."""
+Show = Callable[[str], object]
+
+
+def with_remedy(scenario: Scenario, leg: LegStability, apply: Apply, show: Show) -> Stability:
+    """Complete the linear verdicts of `leg`. `show` receives the name of each step."""
+    if (obstacle := trial_obstacle(scenario)) is None:
+        return _TrialSearch(scenario, leg, apply, show).run()
+    result, advice = leg.result, _expected_remedy(scenario, leg, apply)
+    if result.stable_with_elections and lasting_delays(scenario) and waiting_overrides(scenario):
+        result = decided(result, stable=None, basis=f"after a delay event, {LATE_SAMPLES}")
+    is_open = advice or late_ticks(scenario)
+    return result._replace(advice=advice, unconfirmed=obstacle if is_open else None)
+
+
+def _expected_remedy(scenario: Scenario, leg: LegStability, apply: Apply) -> Overrides:
+    """Without a trial, prefer a bus that delivers every sample in time, as the model assumes."""
+    if is_overloaded(scenario) or (is_unstable(leg.result) and delay_overrides(scenario)):
+        remedies = network_remedies(scenario, apply)
+        if network := min(remedies, key=lambda each: bool(late_ticks(apply(each))), default=()):
+            return _with_gains(network, apply) or network
+    return stabilising_overrides(scenario, leg, apply)
+
+
+def _with_gains(
+    network: Overrides, apply: Apply, accepts: Callable[[Overrides], bool] | None = None
+) -> Overrides:
+    """Add the linear model's advice to a change of the network; empty if it has none."""
+
+    def apply_both(gains: Sequence[str]) -> Scenario:
+        return apply(merged(network, gains))
+
+    changed = apply(network)
+    accepts_both = accepts and (lambda gains: accepts(merged(network, gains)))
+    gains = stabilising_overrides(changed, least_stable_leg(changed), apply_both, accepts_both)
+    return gains and merged(network, gains)
+
+
+def _model(scenario: Scenario) -> Scenario:
+    return fixed_robot(without_bus(scenario))
+
+
+class _TrialSearch:
+    def __init__(self, scenario: Scenario, leg: LegStability, apply: Apply, show: Show) -> None:
+        self._scenario, self._leg, self._apply, self._show = scenario, leg, apply, show
+        self._trials: dict[Overrides, list[Reason]] = {}
+
+    def run(self) -> Stability:
+        scenario, result = self._scenario, self._leg.result
+        if is_overloaded(scenario):
+            return self._advised(result, self._network_remedy())
+        if not late_ticks(scenario):
+            return self._advised(result, self._gains_after(()))
+        result = self._with_trial_verdict(result)
+        if not has_problem(result):
+            return result
+        rounds = result.agreement.fix if result.agreement else ()
+        if rounds and not is_unstable(result) and self._cures(rounds):
+            return result  # The warning about the rounds is the whole remedy.
+        return self._advised(result, self._network_remedy())
+
+    def _problems(self, overrides: Overrides) -> list[Reason]:
+        """Return the result of a trial run with these overrides. Raises `ScenarioError`."""
+        if overrides not in self._trials:
+            self._show(f"trial run {len(self._trials) + 1}")
+            changed = self._apply(overrides) if overrides else self._scenario
+            self._trials[overrides] = trial_problems(changed)
+            self._show(f"searching for a remedy, after trial run {len(self._trials)}")
+        return self._trials[overrides]
+
+    @cached_property
+    def _own_problems(self) -> list[Reason]:
+        """The problems that the robot has on ideal links too, such as a short foot."""
+        rig = replace(self._scenario.rig, link_schedule=None)
+        return trial_problems(replace(self._scenario, bus=None, link_faults=(), events=(), rig=rig))
+
+    def _of_network(self, problems: list[Reason]) -> list[Reason]:
+        return [new for new in problems if all(new.kind != own.kind for own in self._own_problems)]
+
+    def _with_trial_verdict(self, result: Stability) -> Stability:
+        """Let a run overrule the linear model. The elections have a verdict of their own."""
+        problems = [p for p in self._problems(()) if p.kind != VerdictKind.FAILED_ELECTIONS]
+        if is_unstable(result):
+            if problems or not delay_overrides(self._scenario):
+                return result
+            # The model has failed only with longer lumped delays than the robot's own.
+            unknown = not_analysed(self._scenario, LATE_SAMPLES, result.agreement)
+            result = unknown._replace(
+                redundancy=result.redundancy, with_modules=result.with_modules
+            )
+        if caused := self._of_network(problems):
+            stable = None if caused[0].category.is_inconclusive else False
+            return decided(result, stable=stable, basis=f"in a trial run, {caused[0].message}")
+        if problems:
+            reason = f"a trial run fails even on ideal links: {self._own_problems[0].message}"
+            return result._replace(unconfirmed=reason)
+        if result.stable_with_elections:
+            return result
+        return decided(result, stable=True, basis="a trial run with these late frames passes")
+
+    def _stands(self, overrides: Overrides) -> bool:
+        return not any(map(gates.shows_instability, self._problems(overrides)))
+
+    def _cures(self, remedy: Overrides) -> bool:
+        """Return whether a further `check` would find no problem of the network or the loop."""
+        with suppress(ScenarioError):
+            if self._stands(remedy) and not self._of_network(self._problems(remedy)):
+                changed = self._apply(remedy)
+                is_modelled = not delay_overrides(changed)
+                return not is_modelled or switched_stability(_model(changed)).stable is not False
+        return False
+
+    def _candidates(self) -> Iterator[tuple[Overrides, bool]]:
+        """Yield each change of the network, and whether every sample then arrives in time."""
+        for remedy in network_remedies(self._scenario, self._apply):
+            delays = waiting_overrides(self._apply(remedy))
+            yield remedy, not delays
+            if delays:
+                yield (*remedy, *delays), True
+
+    def _network_remedy(self) -> Overrides:
+        """Return the first change of the network that passes, or else one with other gains."""
+        modelled: list[Overrides] = []
+        for remedy, is_modelled in islice(self._candidates(), REMEDIES_MAX):
+            if remedy and self._cures(remedy):
+                return remedy
+            if is_modelled and remedy in self._trials:
+                modelled.append(remedy)
+        if not modelled:
+            return ()
+        remedy = min(modelled, key=len)
+        model = _model(self._apply(remedy))
+        if unsupported(model) or (
+            ClosedLoop(model).states > LARGE_STATES and not self._own_problems
+        ):
+            return ()  # The search would take long, and the links are the cause.
+        return self._gains_after(remedy)
+
+    def _gains_after(self, network: Overrides) -> Overrides:
+        if network:
+            return _with_gains(network, self._apply, self._stands)
+        return stabilising_overrides(self._scenario, self._leg, self._apply, self._stands)
+
+    def _advised(self, result: Stability, advice: Overrides) -> Stability:
+        if not advice:
+            reason = "no change that was tried passed a trial run" if any(self._trials) else None
+            return result._replace(unconfirmed=reason or result.unconfirmed)
+        problems = self._problems(advice)
+        reason = f"in a trial run with the advice, {problems[0].message}" if problems else None
+        return result._replace(advice=advice, unconfirmed=reason)
