@@ -6,7 +6,8 @@ its own segment makes that mode unstable.
 
 1. Only the late part of a sample is replaced: the newest load is added to the punctual segment.
 2. That substitute is sent downwards, so that one late link delays no other.
-3. A brake locks only the next segment, so only a share of the load has this segment's rate.
+3. A brake locks only the next segment, so only a share of the load turns with this one. A larger
+   share of the angle would resist a push better, but keeps a long chain swaying.
 
 The constants, and the quadratic fade of a late velocity, are empirical.
 """
@@ -27,9 +28,6 @@ so combining different ticks after every lost frame would make the torque rough.
 LEAD_PER_LATE_TICK = 3
 """A substitute for the board below is this much newer than the servo's sample, per late tick after
 the first. The lead grows gradually, because it hides the complete samples that it overtakes."""
-SHORT_LOAD_SHARE = 0.2
-"""From this braked share on, the whole load follows the segment's angle, which resists a push
-better. A longer load, of ten or more equal modules, would then keep swaying."""
 BRIDGING_STATES = State.HOLDING, State.EXTRAPOLATING
 
 
@@ -38,8 +36,7 @@ class ChainedView(ReconstructingView):
 
     def __init__(self, segment: Segment, failsafe: FailsafeConfig, **settings: Any) -> None:
         super().__init__(segment, failsafe, **settings)
-        self._rate_share = share = failsafe.braked_share
-        self._angle_share = 1.0 if share >= SHORT_LOAD_SHARE and not self.bottom else share
+        self._braked_share = failsafe.braked_share
         self._load = NO_MASS
         """The mass from above in the newest complete sample."""
 
@@ -82,5 +79,5 @@ class ChainedView(ReconstructingView):
     def _carrier(self, orientation: AngleAndRate) -> AngleAndRate:
         if self._load_is_hinged or self._top:
             return super()._carrier(orientation)
-        turn_rad = self._angle_share * (orientation.rad - self._shape_rad)
-        return AngleAndRate(self._shape_rad + turn_rad, self._rate_share * orientation.rad_s)
+        share, turn_rad = self._braked_share, orientation.rad - self._shape_rad
+        return AngleAndRate(self._shape_rad + share * turn_rad, share * orientation.rad_s)

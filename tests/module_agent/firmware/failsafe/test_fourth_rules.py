@@ -99,8 +99,8 @@ def test_moderate_loss_leaves_the_torque_smooth():
 
 
 @pytest.mark.slow
-def test_a_short_braked_load_resists_a_push():
-    assert pushed(8, 4, event("unplug", 3, joint="j4"), 8, 190).ending == "complete"
+def test_a_braked_chain_resists_the_documented_push():
+    assert pushed(8, 4, event("unplug", 3, joint="j4"), 8, 170).ending == "complete"
 
 
 def random_faults(seed):
