@@ -26,6 +26,7 @@ from protocol.robot.scenario import ConflictError, Scenario, ScenarioError
 
 RULES = "version 4 of the fail-operational rules"
 OPTION = f"--set failsafe.rules={FOURTH.rules}"
+REMEDY = f"Run or test the scenario with {OPTION}"
 Repeat = Callable[[Scenario, frozenset[str]], JudgedRun | None]
 """It judges a scenario with these allowed warnings, or returns None if it lacks the time."""
 
@@ -53,6 +54,7 @@ class ChainFailure(NamedTuple):
     """It includes the commands that were injected into the run."""
     kinds: list[str | None]
     allow: frozenset[str]
+    strict: bool = False
 
     def hint(self, repeat: Repeat | None = repeat_here) -> str | None:
         """Return the line that names version 4, if any. Custom code is never executed again."""
@@ -64,20 +66,18 @@ class ChainFailure(NamedTuple):
         if repeat and is_quick and FollowUpPolicy.BUILT_IN.covers(scenario):
             run = repeat(replace(scenario, failsafe=FOURTH), self.allow)
         if run is None or run.error:
-            return f"A chain may need {RULES} for this; no repeat has tested that. Try {OPTION}"
-        if not (reasons := run.counted(run.test_gate(self.allow))):
-            return f"With {RULES}, a repeat passes. Add {OPTION}"
+            return f"A chain may need {RULES} for this; no repeat has tested that. {REMEDY}"
+        if not (reasons := run.counted(run.test_gate(self.allow, strict=self.strict))):
+            return f"With {RULES}, a repeat of this run passes. {REMEDY}"
         after = _failures(failed_kinds(run, self.allow))
         if _is_fatal(after) or not (_is_fatal(before) or after < before):
             return None
         rest = ", ".join(sorted(after)) or reasons[0].kind or reasons[0].message
-        return f"With {RULES}, a repeat does better, but does not pass ({rest}). Add {OPTION}"
+        return f"With {RULES}, a repeat does better, but does not pass ({rest}). {REMEDY}"
 
 
-def recorded_failure(
-    run: Trajectory, facts: dict[str, Any], kinds: list[str | None], allow: frozenset[str]
-) -> ChainFailure | None:
-    """Return the failure of a recorded run; None if it is no chain, or cannot be scheduled."""
+def recorded_chain(run: Trajectory, facts: dict[str, Any]) -> Scenario | None:
+    """Return the scenario that repeats a run; None if it is no chain, or cannot be scheduled."""
     if not is_earlier_chain(run.scenario):
         return None
     planned = run.scenario
@@ -85,14 +85,13 @@ def recorded_failure(
     try:
         scenario = continuation(run, facts, planned.run.ticks)
         events = *scenario.events, *(each for each in planned.events if each.tick in unreached)
-        scenario = replace(
+        return replace(
             scenario,
             events=tuple(sorted(events, key=attrgetter("tick"))),
             leader_events=tuple(each for each in planned.leader_events if each.tick in unreached),
         )
     except (ConflictError, ScenarioError, OSError):
         return None
-    return ChainFailure(scenario, kinds, allow)
 
 
 def _failures(kinds: Iterable[str | None]) -> set[str]:

@@ -24,8 +24,14 @@ def test_the_commands_agree_and_their_remedy_works(modules, events, helps, tmp_p
         result = decmesh(*command.split(), cwd=tmp_path)
         output = " ".join((result.stdout + result.stderr).split())
         assert "FAIL" in output
-        assert (OPTION in output) == ("a repeat passes" in output) == helps, output
+        assert (OPTION in output) == ("this run passes" in output) == helps, output
     assert (decmesh("test", "robot.toml", *OPTION.split(), cwd=tmp_path).returncode == 0) == helps
+
+
+@pytest.mark.slow
+def test_a_strict_run_is_not_promised_a_pass_with_failed_elections():
+    robot = load("chain", ["link.delay_ms=7", "run.duration_s=3"])
+    assert "failed-elections" in ChainFailure(robot, ["fall"], frozenset(), strict=True).hint()
 
 
 @pytest.mark.slow
