@@ -54,9 +54,11 @@ def test_runs_of_seven_boards_are_compared_by_wall_clock_latency(tmp_path: Path)
     assert "wall_latency_p50_ms" in page.read_text()
 
 
-def test_settings_for_classical_can_are_valid(tmp_path: Path) -> None:
-    command = command_of("Put the robot on a bus").replace("decmesh run", "decmesh check")
-    assert output_of(command, tmp_path).startswith("paper: valid;")
+def test_settings_for_classical_can_are_valid_and_pass(tmp_path: Path) -> None:
+    test = command_of("Put the robot on a bus")
+    output = output_of(f"{test.replace('decmesh test', 'decmesh check')}\n{test}", tmp_path)
+    assert output.startswith("paper: valid")
+    assert "\nPASS" in output
 
 
 def test_each_host_gets_only_its_own_certificate(tmp_path: Path) -> None:

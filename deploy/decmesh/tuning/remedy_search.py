@@ -21,7 +21,7 @@ from decmesh.stability.advice import LegStability, least_stable_leg, stabilising
 from decmesh.stability.bus import delay_overrides, is_overloaded, without_bus
 from decmesh.stability.closed_loop import ClosedLoop, unsupported
 from decmesh.stability.late_links import lasting_delays, late_ticks, waiting_overrides
-from decmesh.stability.network_remedies import network_remedies
+from decmesh.stability.network_remedies import changes_bus_hardware, network_remedies
 from decmesh.stability.overrides import Apply, Overrides, merged
 from decmesh.stability.stability import (
     LATE_SAMPLES,
@@ -32,6 +32,7 @@ from decmesh.stability.stability import (
     not_analysed,
 )
 from decmesh.stability.switched import LARGE_STATES, switched_stability
+from decmesh.stability.trial_events import changes_module
 from decmesh.tuning.trial_run import trial_obstacle, trial_problems
 from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario, ScenarioError
@@ -110,8 +111,9 @@ class _TrialSearch:
     @cached_property
     def _own_problems(self) -> list[Reason]:
         """The problems that the robot has on ideal links too, such as a short foot."""
-        rig = replace(self._scenario.rig, link_schedule=None)
-        return trial_problems(replace(self._scenario, bus=None, link_faults=(), events=(), rig=rig))
+        scenario, rig = self._scenario, replace(self._scenario.rig, link_schedule=None)
+        events = tuple(event for event in scenario.events if changes_module(scenario, event))
+        return trial_problems(replace(scenario, bus=None, link_faults=(), events=events, rig=rig))
 
     def _of_network(self, problems: list[Reason]) -> list[Reason]:
         return [new for new in problems if all(new.kind != own.kind for own in self._own_problems)]
@@ -133,9 +135,10 @@ class _TrialSearch:
         if problems:
             reason = f"a trial run fails even on ideal links: {self._own_problems[0].message}"
             return result._replace(unconfirmed=reason)
-        if result.stable_with_elections:
-            return result
-        return decided(result, stable=True, basis="a trial run with these late frames passes")
+        basis = "the robot settles in a trial run with its late frames"
+        if result.stable_with_elections and self._scenario.election.enabled:
+            return result._replace(elections_basis=f"{result.elections_basis}; {basis}")
+        return result if result.stable_with_elections else decided(result, stable=True, basis=basis)
 
     def _stands(self, overrides: Overrides) -> bool:
         return not any(map(gates.shows_instability, self._problems(overrides)))
@@ -167,7 +170,7 @@ class _TrialSearch:
                 modelled.append(remedy)
         if not modelled:
             return ()
-        remedy = min(modelled, key=len)
+        remedy = min(modelled, key=lambda each: (changes_bus_hardware(each), len(each)))
         model = _model(self._apply(remedy))
         if unsupported(model) or (
             ClosedLoop(model).states > LARGE_STATES and not self._own_problems

@@ -20,7 +20,7 @@ from protocol.robot.occupancy import fixed_robot, scheduled_modules
 from tests.decmesh.stability.bodies import chain
 
 OPERATIONAL = "failsafe.mode=fail-operational"
-ANKLE_KD, KNEE_KD = "board.0.servo.kd_nm_s_rad", "board.1.servo.kd_nm_s_rad"
+ANKLE_KD, KNEE_KD = "board.0.servo.kd_nm_s_rad", "board.knee.servo.kd_nm_s_rad"
 HIP_KD = "board.2.servo.kd_nm_s_rad"
 SLOW_HARDWARE = (
     "board.*.actuator.lag_ms=3",

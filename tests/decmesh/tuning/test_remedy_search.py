@@ -75,9 +75,25 @@ def test_a_hopeless_delay_is_reported_as_such():
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("robot", "is_stable"),
+    [
+        ("add-module link.delay_ms=20", False),
+        ("hardware link=[{trace=[[0,0,0],[0.5,30,0]]}]", False),
+        ("paper election.rounds=9 link=[{trace=[[0,0,0],[0.5,2,0.1],[1,1,0]]}]", True),
+        ("paper election.rounds=9 run.duration_s=40 link=[{trace=[[0,0,0],[35,2,0]]}]", True),
+    ],
+    ids=["module", "trace", "harmless-trace", "long-trace"],
+)
+def test_the_verdict_covers_modules_and_traces(robot, is_stable, tmp_path):
+    assert checked(*robot.split()).stable_with_elections is is_stable
+    assert passes_test(tmp_path, *robot.split()) is is_stable
+
+
+@pytest.mark.slow
 def test_advice_that_leaves_another_failure_is_only_expected():
     result = checked(
-        "paper", "board.knee.servo.kd_nm_s_rad=60", "board.ankle.foot={ahead_m=0.01, behind_m=0.01}"
+        "paper", "board.knee.servo.kd_nm_s_rad=60", "board.ankle.foot={ahead_m=0.2, behind_m=0.01}"
     )
     assert advice_lines(load("paper"), result)[-1].startswith("expected")
 

@@ -1,0 +1,64 @@
+"""The events that belong to a robot and its links, and not to the experiment that `test` runs."""
+
+from operator import attrgetter
+
+from decmesh.stability.late_links import lasting_delays, late_ticks
+from protocol.robot.events import IN_TICKS, LinkChange, Plug, Unplug
+from protocol.robot.link_traces import PARAMETERS, LinkTraces
+from protocol.robot.modules import Attach
+from protocol.robot.scenario import Scenario, ScenarioEvent
+
+DURATION_MIN_S, DURATION_MAX_S = 5.0, 30.0
+"""Within these limits, a trial run lasts as long as the scenario, so that `test` repeats it."""
+
+
+def trial_ticks(scenario: Scenario) -> int:
+    """Return the duration of a trial run of `check`."""
+    run = scenario.run
+    return round(min(max(run.ticks * run.tick_s, DURATION_MIN_S), DURATION_MAX_S) / run.tick_s)
+
+
+def changes_module(scenario: Scenario, event: ScenarioEvent) -> bool:
+    """Return whether an event attaches or removes a module."""
+    command = event.command
+    return isinstance(command, Attach | Plug | Unplug) and command.board in scenario.sockets
+
+
+def trial_events(scenario: Scenario) -> tuple[ScenarioEvent, ...]:
+    """Return the changes of modules, the steps of traces and the lasting delays of a trial run."""
+    events, last_tick = _partition(scenario)[0], trial_ticks(scenario)
+    if last_tick < scenario.run.ticks:
+        if traced := tuple(sorted(LinkTraces(scenario).pairs)):  # No outage may become permanent.
+            end = LinkChange(traced, dict.fromkeys(sorted(PARAMETERS), 0.0))
+            events.append(ScenarioEvent(last_tick, end))
+        last_tick //= 2
+    events += (ScenarioEvent(min(tick, last_tick), each) for tick, each in lasting_delays(scenario))
+    return tuple(sorted(events, key=attrgetter("tick")))
+
+
+def omitted_events(scenario: Scenario) -> list[ScenarioEvent]:
+    """Return the events that neither the verdicts nor the advice of `check` cover."""
+    lasting = {(tick, pair) for tick, change in lasting_delays(scenario) for pair in change.pairs}
+
+    def is_lasting_delay(event: ScenarioEvent) -> bool:
+        change = event.command
+        return (
+            isinstance(change, LinkChange)
+            and IN_TICKS.issuperset(change.changes)
+            and all((event.tick, pair) in lasting for pair in change.pairs)
+        )
+
+    return [event for event in _partition(scenario)[1] if not is_lasting_delay(event)]
+
+
+def _partition(scenario: Scenario) -> tuple[list[ScenarioEvent], list[ScenarioEvent]]:
+    """Return the events that a trial run has unchanged, and the others."""
+    traces, ticks = LinkTraces(scenario), trial_ticks(scenario)
+    replays_traces = bool(traces.steps and late_ticks(scenario))
+    kept, others = list[ScenarioEvent](), list[ScenarioEvent]()
+    for event in scenario.events:
+        is_step = replays_traces and traces.is_step(event.tick, event.command)
+        is_reached = event.tick < ticks or scenario.run.ticks <= ticks
+        is_kept = is_reached and (is_step or changes_module(scenario, event))
+        (kept if is_kept else others).append(event)
+    return kept, others
