@@ -7,7 +7,7 @@ from decmesh.metrics.judging import durations
 from decmesh.tolerance.views import result_text
 from decmesh.tolerance.views.junit import junit_cases
 
-pytestmark = [pytest.mark.slow, pytest.mark.processes, pytest.mark.usefixtures("_forked_workers")]
+pytestmark = [pytest.mark.slow, pytest.mark.processes]
 UPRIGHT = {"run.duration_s": 0.2, "run.tick_ms": 5.0, "board.*.initial_deg": 0.0}
 PUSH = {"at_s": 0.15, "do": "push", "segment": "trunk", "force_n": 5.0, "duration_s": 0.02}
 
