@@ -16,6 +16,7 @@ from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.gates import FAILURES
 from decmesh.metrics.judging.kinds import CATEGORIES, Category
 from decmesh.metrics.judging.limp_fall import REPEATED_TICKS_MAX
+from decmesh.progress import spinner
 from decmesh.recording.continuation import continuation
 from decmesh.recording.trajectory import Trajectory
 from module_agent.firmware.failsafe.parameters import has_chain
@@ -33,7 +34,8 @@ Repeat = Callable[[Scenario, frozenset[str]], JudgedRun | None]
 
 def repeat_here(scenario: Scenario, allow: frozenset[str]) -> JudgedRun:
     """Judge a scenario in this process, as a test does."""
-    return evaluate(scenario, Policy(FollowUpPolicy.TEST, allow))
+    with spinner(f"repeating the run with {RULES}"):
+        return evaluate(scenario, Policy(FollowUpPolicy.TEST, allow))
 
 
 def is_earlier_chain(scenario: Scenario) -> bool:
