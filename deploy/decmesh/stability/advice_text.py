@@ -12,7 +12,6 @@ from protocol.robot.scenario import Scenario
 
 NAMED_EVENTS_MAX = 3
 NOT_FOUND = "no stabilising change was found"
-SEE_ADVICE = "the advice at the end covers this"
 ROTOR_NOTE = (
     "the advice below is a change of hardware: armature_kg_m2 is a motor's rotor inertia times its"
     " gear ratio squared"
@@ -43,6 +42,13 @@ def advice_lines(scenario: Scenario, result: Stability, *, is_resolved: bool = F
         blames_links = result.stable is not False and bool(late_ticks(scenario))
         return [*notes, NOT_FOUND + "; shorten the link delays" * blames_links]
     return notes
+
+
+def warning_remedy(result: Stability, *, as_json: bool) -> str | None:
+    """Return the text that replaces a warning's partial fix. In JSON, each warning stands alone."""
+    if not result.advice:
+        return None
+    return f"use {set_options(result.advice)}" if as_json else "the advice at the end covers this"
 
 
 def event_notes(scenario: Scenario) -> list[str]:

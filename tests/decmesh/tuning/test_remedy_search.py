@@ -117,12 +117,13 @@ def test_a_healthy_robot_with_punctual_links_gets_no_trial(monkeypatch):
 
 
 @pytest.mark.slow
-def test_only_the_advice_has_options_and_the_exit_code_stays():
+def test_a_warning_has_no_partial_fix_and_the_exit_code_stays():
     done = commands.decmesh("check", "paper", "--set", "bus.kind=can", "--json")
     report = json.loads(done.stdout)
     assert (done.returncode, report["loop"]["unconfirmed"]) == (0, None)
-    assert report["loop"]["advice"]
-    assert not re.search("--set", " ".join(report["warnings"]))
+    assert (
+        re.findall(r"--set (\S+)", " ".join(report["warnings"])) == report["loop"]["advice"] != []
+    )
 
 
 def test_only_a_delay_that_lasts_is_covered():
