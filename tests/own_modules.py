@@ -8,41 +8,44 @@ it runs alone.
 import re
 import sys
 from functools import cache
+from itertools import starmap
 from pathlib import Path
 
 import pytest
 
 IMPORT = re.compile(r"^ *(?:from|import) (tests[\w.]*)( import \([^)]*\)|.*)", re.MULTILINE)
-_collected = {}
+COLLECTED = pytest.StashKey[dict]()
+"""The modules by name. decmesh would try to send a changed global of this module to its workers."""
 
 
-def pytest_collection_finish():
-    _collected.update(each for each in sys.modules.items() if each[0].startswith("tests."))
+def pytest_collection_finish(session):
+    modules = {name: module for name, module in sys.modules.items() if name.startswith("tests.")}
+    session.stash[COLLECTED] = modules
 
 
 @cache
-def _direct_imports(name):
-    """Return the modules that a module imports, and its package."""
-    file, names = getattr(_collected[name], "__file__", None), {name.rpartition(".")[0]}
+def _direct_imports(name, file):
+    """Return a module's package, and all names that it may import as modules."""
+    names = {name.rpartition(".")[0]}
     for module, members in IMPORT.findall(Path(file).read_text("utf-8") if file else ""):
         names |= {module, *(f"{module}.{member}" for member in re.findall(r"\w+", members))}
-    return names & _collected.keys()
+    return names
 
 
-def _with_imports(names):
+def _with_imports(names, collected):
     found = set()
-    while names := (names & _collected.keys()) - found:
+    while names := (names & collected.keys()) - found:
         found |= names
-        names = set().union(*map(_direct_imports, names))
+        files = {name: getattr(collected[name], "__file__", None) for name in names}
+        names = set().union(*starmap(_direct_imports, files.items()))
     return found
 
 
 @pytest.fixture(scope="module", autouse=True)
 def _other_test_modules_hidden(request):
-    name = request.module.__name__
+    name, collected = request.module.__name__, request.session.stash[COLLECTED]
     conftests = {f"{name[: dot.end()]}conftest" for dot in re.finditer(r"\.", name)}
-    others = _collected.keys() - _with_imports({name, *conftests})
-    for other in others:
+    for other in collected.keys() - _with_imports({name, *conftests}, collected):
         sys.modules.pop(other, None)
     yield
-    sys.modules.update(_collected)
+    sys.modules.update(collected)

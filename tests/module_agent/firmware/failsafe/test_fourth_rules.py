@@ -146,7 +146,10 @@ def test_chips_give_the_bits_of_the_host():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("setting", ["run.link_frame=compact", "board.j4.controller=module_agent.firmware.control.servo:Servo"])
+@pytest.mark.parametrize(
+    "setting",
+    ["run.link_frame=compact", "board.j4.controller=module_agent.firmware.control.servo:Servo"],
+)
 def test_compact_frames_and_custom_controllers_benefit_too(setting):
     late = event("delay", 3, link="j4-j5", delay_ms=20)
     assert swing_deg(8, 4, late, setting) < CALM_DEG < swing_deg(8, 3, late, setting)

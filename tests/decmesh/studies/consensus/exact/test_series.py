@@ -18,7 +18,7 @@ from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh as command
 from tests.decmesh.studies.consensus.exact.searches import case
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_in_empty_folder", "_forked_workers")]
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_in_empty_folder")]
 
 REFERENCE = Path(__file__).parents[5] / "deploy/docs/reference/exact-elections.md"
 NEVER_BY_UNSAFE_RULE = {
