@@ -10,6 +10,7 @@ import decmesh
 from tests.decmesh.emulation import needs_mujoco
 
 pytestmark = [needs_mujoco, pytest.mark.slow, pytest.mark.processes]
+pytestmark += [pytest.mark.usefixtures("_forked_workers")]
 
 ROBOT = {"run.engine": "mujoco", "failsafe.mode": "fail-operational", "run.duration_s": 2}
 

@@ -182,6 +182,7 @@ def test_terminal_page_and_python_show_the_same_table():
 
 @pytest.mark.slow
 @pytest.mark.processes
+@pytest.mark.usefixtures("_forked_workers")
 def test_the_printed_table_is_confirmed_but_a_stopped_test_suggests_none(tmp_path, monkeypatch):
     monkeypatch.setenv("COLUMNS", "20")
     file, out = tmp_path / "robot.toml", tmp_path / "stress"

@@ -55,6 +55,7 @@ def deviation_deg(run, other):
 
 
 @pytest.mark.parametrize("legs", LEGS)
+@pytest.mark.usefixtures("_in_empty_folder")
 def test_it_passes_on_classical_can(folders, legs, tmp_path):
     scenario = load(str(folders[legs] / "robot.toml"))
     assert (scenario.bus.kind, scenario.bus.bit_rate) == ("can", 1_000_000)

@@ -101,6 +101,7 @@ def test_the_note_keeps_the_verdict_and_returns_when_a_test_resumes(tmp_path):
     assert note in (tmp_path / "junit.xml").read_text()
 
 
+@pytest.mark.usefixtures("_in_empty_folder")
 def test_a_fall_that_did_not_repeat_says_so(tmp_path):
     file = robot(tmp_path, "np.random.rand()", FALL)
     result = decmesh.test(file, out=tmp_path / "test", workers=1)
