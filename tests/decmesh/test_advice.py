@@ -95,7 +95,6 @@ def test_the_advised_rounds_are_accepted_and_sufficient(settings):
         ("two-arms", ["bus.kind=can-fd"]),
         ("add-module", ["bus.kind=rs485"]),
         ("paper", ["bus.kind=can", "election.rounds=300", "election.period_s=1"]),
-        ("can-fd", ["bus.every_ticks=30"]),
         (
             "can-fd",
             ["bus.every_ticks=2", "election.protocol=event-triggered", "election.params.repeats=2"],

@@ -42,9 +42,10 @@ def passes_test(folder, name, *settings):
         ("paper bus.kind=can", "run.link_frame bus.every_ticks election.rounds"),
         (f"chain event=[{delay('j4-j5', 20)}]", "failsafe.rules election.rounds"),
         (f"chain body.modules=12 {COMPACT_FD} bus.every_ticks=4", "failsafe.rules"),
+        ("can-fd bus.every_ticks=30", "bus.every_ticks"),
         ("paper board.1.servo.kd_nm_s_rad=60", "board.knee.servo.kd_nm_s_rad"),
     ],
-    ids=["overload", "delay-event", "slow-bus", "gain"],
+    ids=["overload", "delay-event", "slow-bus", "stale", "gain"],
 )
 def test_one_round_of_verified_advice_passes_the_test(robot, keys, tmp_path):
     name, *settings = robot.split()
