@@ -19,6 +19,7 @@ _NUMBERS = re.compile(r"[-+.]?\d[-+.,\deE]*")
 _SYMBOLS = re.compile(r"[!-/:-@\[-`{-~\u2010-\u2015\u2190-\u22ff\u2500-\u257f\u27f0-\u27ff]+")
 _STRAY = re.compile(r"[,;|\t{}()\[\]]|^[:<>=]|[:<>=]$")
 _BRACKETED = re.compile(r"\([^()]*\)|(?<=\w)\[\w*\]|<\w+>")
+_QUOTED = re.compile(r'(?<![^\s,;|])"[^"]*"')
 _COMMENT = re.compile(r"(?<!\S)#|#(?!\S)")
 _CELL_COMMENT = re.compile(r"(?<!\S)#(?!\d)|#(?!\S)")
 _PAIR = 2
@@ -58,9 +59,11 @@ def split_fields(lines: Sequence[TextLine]) -> list[TableRow]:
     rows = [TableRow(number, without_tuple_spaces(text).split()) for number, text in lines]
     if not rows:
         return rows
-    first = _BRACKETED.sub("", lines[0].text).split()
+    first = _BRACKETED.sub("", _QUOTED.sub("_", lines[0].text)).split()
     names = " ".join(first[:_PAIR] if _is_edge(first) else first)
     for delimiter in ";|,":
+        if _is_within_names(delimiter, rows):
+            continue
         if delimiter in names.rstrip(delimiter) and "\t" not in lines[0].text:
             return list(rows_of(lines, delimiter))
         if first and (first[0].endswith(delimiter) or first[1:2] == [delimiter]):
@@ -72,6 +75,23 @@ def split_fields(lines: Sequence[TextLine]) -> list[TableRow]:
     elif any('"' in line.text for line in lines):
         rows = list(rows_of(lines, SPACES))
     return rows
+
+
+def _is_within_names(sign: str, rows: Sequence[TableRow]) -> bool:
+    """Distinguish `0,1 0,2` from delimited names with spaces, such as `hub,left knee,2`.
+
+    `rows` are split at white space. Their words are names if one with the sign occurs at both ends
+    of edges, or if they look like coordinates.
+    """
+    if not all(_is_edge(row.cells) for row in rows):
+        return False
+    left, right = ({row.cells[end] for row in rows if sign in row.cells[end]} for end in (0, 1))
+    names = [name.split(sign) for name in left | right]
+    if not names or not all(map(all, names)):
+        return False
+    prefix = int(all(sign in name for row in rows for name in row.cells[:_PAIR]))  # As in `leg,1`.
+    numbered = all(_NUMBERS.fullmatch(part.strip("[]")) for name in names for part in name[prefix:])
+    return numbered or not left.isdisjoint(right)
 
 
 def _is_edge(words: Sequence[str]) -> bool:

@@ -186,3 +186,29 @@ def test_parallel_gml_edges_are_merged(tmp_path):
 def test_comments_that_could_be_links_are_reported(tmp_path, text, line):
     found = re.search(r"could be links: 1, the first in line (\d+)", read_text(tmp_path, text)[1])
     assert (found and int(found[1])) == line
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["0,1 0,2", "0;1 0;2", "a,x a,y\na,y a,z", "leg,1 leg,2\nleg,1 leg,3", "0,1 hub\n0,2 hub"],
+)
+def test_unquoted_names_with_a_delimiter_are_rejected(tmp_path, text):
+    (tmp_path / "net").write_text(text)
+    with pytest.raises(ValueError, match="put the name in double quotes"):
+        read_arcs(tmp_path / "net")
+
+
+@pytest.mark.parametrize(
+    ("text", "names"),
+    [
+        ('"0,1" "0,2"\n"0,2" "0,3"', {"0,1", "0,2", "0,3"}),
+        ('"0,1","0,2"', {"0,1", "0,2"}),
+        ("0, 1\n1, 2", {"0", "1", "2"}),
+        ("leg 1,leg 2\nleg 2,leg 3", {"leg 1", "leg 2", "leg 3"}),
+        ("hub,left knee\nhub,right knee", {"hub", "left knee", "right knee"}),
+        ("hub,leg 1,1\nhub,leg 2,1", {"hub", "leg 1", "leg 2"}),
+    ],
+)
+def test_names_keep_their_spaces_and_quoted_commas(tmp_path, text, names):
+    (tmp_path / "net").write_text(text)
+    assert set(read_arcs(tmp_path / "net").labels) == names
