@@ -17,6 +17,7 @@ from matplotlib.colors import AsinhNorm
 from matplotlib.figure import Figure
 from matplotlib.text import Text
 from matplotlib.ticker import LogFormatter, LogFormatterMathtext, MaxNLocator
+from matplotlib.transforms import Bbox
 
 from decmesh.metrics.injected.fault_log import faults_in_range
 from decmesh.metrics.posture.indices import finite_orientations, samples
@@ -67,6 +68,7 @@ CONTROLLERS = (
     "Distributed: the boards elect one joint to move",
 )
 
+OVERHANG_PAD_IN = 0.02
 STYLE: dict[Any, Any] = {
     "text.parse_math": False,  # Names may contain dollar signs; formulas opt in.
     "font.family": "DejaVu Sans",
@@ -296,6 +298,22 @@ def fix_layout(figure: Figure) -> None:
         figure.set_layout_engine(None)
 
 
+def enlarged_page(figure: Figure) -> Bbox | None:
+    """Return the extent in inches that shows all labels whole; None if the figure's own does."""
+    _prepare_texts(figure)
+    # The tight box of a panel ignores the length of its axis labels.
+    labels = [
+        axis.label for axes in figure.axes if axes.axison for axis in (axes.xaxis, axes.yaxis)
+    ]
+    drawn = figure.get_tightbbox(bbox_extra_artists=[*figure.texts, *figure.legends])
+    to_inches = figure.dpi_scale_trans.inverted()
+    boxes = [each.get_window_extent().transformed(to_inches) for each in labels if each.get_text()]
+    needed, page = Bbox.union([drawn, *boxes]), figure.bbox_inches
+    if page.contains(*needed.min) and page.contains(*needed.max):
+        return None
+    return Bbox.union([page, needed.padded(OVERHANG_PAD_IN)])
+
+
 def _prepare_texts(figure: Figure) -> None:
     for axis in (axis for axes in figure.axes for axis in (axes.xaxis, axes.yaxis)):
         # `STYLE` would show the default logarithmic labels as raw mathtext.
@@ -307,10 +325,12 @@ def _prepare_texts(figure: Figure) -> None:
         text.set_text(drawable(text.get_text()))
 
 
-def encode_figure(figure: Figure, extension: str) -> bytes:
-    """Render a figure in one of `FORMATS`."""
+def encode_figure(figure: Figure, extension: str, page: Bbox | None = None) -> bytes:
+    """Render a figure in one of `FORMATS`. `page` replaces its extent, in inches."""
     content = BytesIO()
     options = PNG_OPTIONS if extension == "png" else {}
     _prepare_texts(figure)
-    figure.savefig(content, format=extension, metadata=FORMATS[extension], **options)
+    figure.savefig(
+        content, format=extension, metadata=FORMATS[extension], bbox_inches=page, **options
+    )
     return content.getvalue()

@@ -3,6 +3,8 @@
 A name that is valid in a scenario is never truncated and never overlaps another.
 """
 
+import re
+from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 from functools import cache
 from itertools import pairwise
@@ -80,6 +82,25 @@ def wrapped(text: str, size: float, available_in: float) -> str:
         else:
             lines[-1] = longer
     return "\n".join(lines)
+
+
+def folded(text: str, size: float, available_in: float) -> str:
+    """Wrap a text, and break the words that are still too wide, if possible after punctuation."""
+    lines = []
+    for line in wrapped(text, size, available_in).split("\n"):
+        rest = line
+        while len(rest) > 1 and width_in(rest, size) > available_in:
+            lines.append(_fitting_start(rest, size, available_in))
+            rest = rest.removeprefix(lines[-1])
+        lines.append(rest)
+    return "\n".join(lines)
+
+
+def _fitting_start(word: str, size: float, available_in: float) -> str:
+    length = bisect_right(range(1, len(word)), available_in, key=lambda n: width_in(word[:n], size))
+    start = word[: max(length, 1)]
+    punctuated = re.match(r".+(?:[_/,:]|[-.](?=\D))", start)
+    return punctuated[0] if punctuated else start
 
 
 def shortened(text: str, size: float, available_in: float, *, letters_min: int) -> str:

@@ -34,7 +34,7 @@ from decmesh.plots.drawing import (
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend, legend_entries
 from decmesh.plots.limit_lines import LIMIT_COLOUR, draw_limits, range_with_limits
-from decmesh.plots.text_size import legend_columns, legend_rows, wrapped
+from decmesh.plots.text_size import folded, legend_columns, legend_rows
 from decmesh.scenario.requirements import Requirement
 from decmesh.studies.fall_rate import FALLEN, LEFT_OUT, FallRate
 from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
@@ -51,6 +51,8 @@ from plant_server.session.record import FELL
 from protocol.counts import counted
 
 PANEL_IN, Y_AXIS_IN, Y_LABEL_IN = 1.95, 0.5, 1.5
+X_LABELS_IN = 0.2
+"""The part of `PANEL_IN` for a line of tick labels and a line of the axis label."""
 ROW_PANELS_MAX = 3
 """More measures than this are arranged in two columns."""
 CATEGORY_WIDTH = 0.6
@@ -127,8 +129,22 @@ def study_drawing(
         figure = _scatter_figure(rows, scales, measured, points if seeds > 1 else [])
     else:
         figure = _line_figure(rows, scales, measured, has_bars=seeds > 1)
+    _grow_for_x_labels(figure)
     _add_caption(figure, f"{_caption(scenario, seeds, has_keys=bool(keys))} {note}")
     return figure
+
+
+def _grow_for_x_labels(figure: Figure) -> None:
+    """Add the height of tilted and wrapped labels, so that the panels keep theirs."""
+    height = max(
+        axes.xaxis.label.get_window_extent().height
+        + max((tick.get_window_extent().height for tick in axes.get_xticklabels()), default=0.0)
+        for axes in figure.axes
+    )
+    grid = figure.axes[0].get_gridspec()
+    assert grid is not None
+    extra_in = max(0.0, height / figure.dpi - X_LABELS_IN)
+    figure.set_figheight(figure.get_figheight() + grid.nrows * extra_in)
 
 
 def _points(rows: Sequence[Row], keys: Sequence[str]) -> list[list[Row]]:
@@ -182,16 +198,19 @@ def _limit_zoom(axes: Axes) -> None:
 
 def _add_series_legend(figure: Figure, series: KeyScale) -> None:
     handles, labels = legend_entries(figure.axes[0])
-    columns = legend_columns(labels, NOTE_SIZE, WIDTH_IN - 2 * Y_AXIS_IN)
-    figure.set_figheight(figure.get_figheight() + NOTE_IN * (2 + legend_rows(labels, columns)))
-    title = str(key_label(series.key))
+    available_in = WIDTH_IN - 2 * Y_AXIS_IN
+    labels = [folded(label, NOTE_SIZE, available_in) for label in labels]
+    title = folded(str(key_label(series.key)), STYLE["font.size"], available_in)
+    columns = legend_columns(labels, NOTE_SIZE, available_in)
+    lines = 2 + legend_rows(labels, columns) + sum(text.count("\n") for text in (title, *labels))
+    figure.set_figheight(figure.get_figheight() + NOTE_IN * lines)
     add_legend(figure, handles, labels, loc="outside upper center", ncols=columns, title=title)
 
 
 def _label_values(axes: Axes, rows: Sequence[Row], name: str) -> None:
     has_bars = any(line.get_marker() == "_" for line in axes.lines)  # The caps of `draw_range`.
     label = TITLE if has_bars and measure_of(name).kind is Kind.FALL else str(measure_label(name))
-    axes.set_ylabel(wrapped(label, STYLE["axes.labelsize"], Y_LABEL_IN))
+    axes.set_ylabel(folded(label, STYLE["axes.labelsize"], Y_LABEL_IN))
     total = group_of(rows, [name])
     if name in total.elections_covered and total.elections:
         covered = f"{total.elections_covered[name]:,} of {total.elections:,} elections"
@@ -367,7 +386,7 @@ def _add_caption(figure: Figure, caption: str) -> None:
     if any(text.get_color() == LIMIT_COLOUR for text in texts):
         notes.append("red dashes: required limit")
     paragraphs = filter(None, ("; ".join(notes), caption))
-    lines = "\n".join(wrapped(each, NOTE_SIZE, WIDTH_IN - Y_AXIS_IN) for each in paragraphs)
+    lines = "\n".join(folded(each, NOTE_SIZE, WIDTH_IN - Y_AXIS_IN) for each in paragraphs)
     figure.set_figheight(figure.get_figheight() + NOTE_IN * (1 + lines.count("\n")))
     figure.supxlabel(lines, size=NOTE_SIZE, color=INK)
 

@@ -8,14 +8,18 @@ from matplotlib.ticker import LogLocator, MaxNLocator, NullFormatter
 
 from decmesh.plots.axis_labels import key_label
 from decmesh.plots.figures import STYLE
-from decmesh.plots.text_size import drawable, width_in, wrapped
+from decmesh.plots.text_size import drawable, folded, width_in
 from decmesh.studies.study.run import SEED
 
 LOG_RATIO_MIN = 20.0
 """Positive values that span at least this ratio get a logarithmic axis."""
 DECADES_RATIO_MIN = 100.0
 """A shorter logarithmic axis may contain only one power of ten, and needs more labels."""
-TILT_DEG = 30.0
+TILT_DEG, UPRIGHT_DEG = 30.0, 90.0
+TILTED_IN_MAX = 1.0
+"""A longer name is upright, because a tilted one takes its width from the panels."""
+LINE_IN = 0.16
+"""The width of a line of an upright name, with its share of the gap to the next name."""
 
 
 class KeyScale(NamedTuple):
@@ -50,7 +54,7 @@ class KeyScale(NamedTuple):
     def label(self, axes: Axes, length_in: float) -> None:
         """Label the axis of a panel that is about `length_in` wide."""
         label = key_label(self.key)
-        axes.set_xlabel(wrapped(str(label), STYLE["axes.labelsize"], length_in))
+        axes.set_xlabel(folded(drawable(str(label)), STYLE["axes.labelsize"], length_in))
         if not self.numeric:
             self._label_categories(axes, length_in)
             return
@@ -67,7 +71,15 @@ class KeyScale(NamedTuple):
     def _label_categories(self, axes: Axes, length_in: float) -> None:
         texts = [self.text(value) for value in self.values]
         widest_in = max(width_in(text, STYLE["xtick.labelsize"]) for text in texts)
-        tilted: dict[str, Any] = {"rotation": TILT_DEG, "ha": "right", "rotation_mode": "anchor"}
-        fits = widest_in * len(texts) <= length_in
-        axes.set_xticks(range(len(texts)), texts, **({} if fits else tilted))
+        category_in = length_in / len(texts)
+        turned: dict[str, Any] = {}
+        if widest_in > max(category_in, TILTED_IN_MAX):
+            line_in = max(category_in - LINE_IN, TILTED_IN_MAX)
+            if line_in > category_in:
+                line_in = max(line_in, widest_in / max(1.0, category_in // LINE_IN))
+                turned = {"rotation": UPRIGHT_DEG}
+            texts = [folded(text, STYLE["xtick.labelsize"], line_in) for text in texts]
+        elif widest_in > category_in:
+            turned = {"rotation": TILT_DEG, "ha": "right", "rotation_mode": "anchor"}
+        axes.set_xticks(range(len(texts)), texts, **turned)
         axes.set_xlim(-0.5, len(texts) - 0.5)

@@ -1,11 +1,16 @@
 """The seeds, intervals, labels and limits in the figure of a study."""
 
 import pytest
+from matplotlib import style as plot_style
+from matplotlib.figure import Figure
+from matplotlib.image import imread
 
 from decmesh.metrics.measures.names import INDEX_LABELS, covered_by
 from decmesh.metrics.posture.indices import Indices
 from decmesh.plots.axis_labels import key_label, measure_label
+from decmesh.plots.figures import STYLE, enlarged_page, fix_layout
 from decmesh.plots.limit_lines import LIMIT_COLOUR
+from decmesh.studies.figure_files import save_figure
 from decmesh.studies.study.figure import study_drawing
 from decmesh.studies.study.groups import group_of
 from decmesh.studies.study.requirements import RANKED_VALUES, REQUIREMENTS, row_results
@@ -80,3 +85,23 @@ def test_labels_have_words_and_units():
     assert str(key_label("board.*.servo.kd_nm_s_rad")) == "Board servo kd (N m s/rad)"
     assert key_label("imu_noise_deg_per_sqrt_hz") == ("IMU noise", "°/√Hz")
     assert key_label("board.hip.params.loss") == ("board.hip.params.loss", "")
+
+
+@pytest.mark.parametrize(("value", "sampled"), [("event-triggered", False), ("folder/" * 25, True)])
+def test_long_names_fit_and_leave_the_panels_their_height(value, sampled):
+    key = "board.hip.params." + "long_name_" * 12
+    rows = [row | {key: f"{value}{i}"} for i in range(5) for row in runs(value, 4)]
+    with plot_style.context(["default", STYLE]):
+        figure = study_drawing(rows, [key, "x"], [LATENCY, "agreed"], sampled=sampled)
+        fix_layout(figure)
+        assert enlarged_page(figure) is None
+    assert all(axes.bbox.height > 1.4 * figure.dpi for axes in figure.axes)
+    assert figure.axes[0].get_xlabel().replace("\n", "") == key
+
+
+def test_the_page_grows_around_a_label_that_overhangs_it(tmp_path):
+    figure = Figure(figsize=(1, 1))
+    figure.subplots().set_ylabel("M" * 30)
+    image = imread(save_figure(figure, tmp_path / "figure")[1])
+    assert len(image) > 3 * figure.dpi
+    assert image[[0, -1]].min() == image[:, [0, -1]].min() == 1.0
