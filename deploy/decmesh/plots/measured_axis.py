@@ -1,6 +1,6 @@
 """A horizontal axis with a tick at each measured value, and as many labels as fit."""
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from decimal import Decimal
 
 import numpy as np
@@ -19,16 +19,16 @@ LABEL_GAP_IN, SPARSE_GAP_IN = 0.03, 0.1
 
 
 def measured_axis(
-    axes: Axes, values: Iterable[float], label: Callable[[float], str], *, always_log: bool = False
+    axes: Axes, values: Iterable[float], label: Callable[[float], str], *, log: bool | None = None
 ) -> None:
     """Scale and label the x axis for non-negative values. The axes must have their final width.
 
-    The scale is logarithmic if a linear one would crowd the values. A zero then lies left of the
-    smallest positive value, on a linear piece.
+    By default, the scale is logarithmic if a linear one would crowd the values. A zero then lies
+    left of the smallest positive value, on a linear piece.
     """
     ticks = sorted(set(values))
     positive = [tick for tick in ticks if tick > 0]
-    if len(positive) > 1 and (always_log or _is_crowded(ticks, positive)):
+    if len(positive) > 1 and (is_crowded(ticks) if log is None else log):
         if ticks[0] > 0:
             axes.set_xscale("log")
         else:
@@ -49,8 +49,12 @@ def measured_axis(
     axes.xaxis.set_minor_formatter(NullFormatter())
 
 
-def _is_crowded(ticks: Sequence[float], positive: Sequence[float]) -> bool:
+def is_crowded(values: Iterable[float]) -> bool:
     """Return whether values are close on a linear scale, and more even on a logarithmic one."""
+    ticks = sorted(set(values))
+    positive = [tick for tick in ticks if tick > 0]
+    if len(positive) <= 1:
+        return False
     linear, log = (np.diff(places) / np.ptp(places) for places in (ticks, np.log(positive)))
     return bool(linear.min() < LINEAR_GAP_MIN and linear.std() > log.std())
 

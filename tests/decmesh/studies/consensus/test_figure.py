@@ -101,3 +101,34 @@ def test_elections_without_agreement_or_winner_are_shown():
     assert points(figure, "No winner") == [(3, 0.5)]
     assert "p99 never reached" in legend(figure)
     assert "3 of 4 elections agreed" in figure.texts[0].get_text()
+
+
+@pytest.mark.parametrize("draw", [consensus_drawing, comparison_drawing])
+def test_failed_is_the_first_rate(draw):
+    found = measured([4], [0.3], [3, 5])
+    figure = draw(found)
+    rates = [axes.get_ylabel().splitlines()[0] for axes in figure.axes if "%" in axes.get_ylabel()]
+    assert rates == ["Failed", "Several winners"]
+    assert points(figure, "Failed") == [(row.rounds, 1 - row.agreed_in_rounds) for row in found]
+
+
+def test_a_protocol_that_succeeds_without_agreement_has_both_rates():
+    found = measured([4], [0.3], [3, 5])
+    quorum = [r._replace(protocol="quorum", failed=i / 20) for i, r in enumerate(found)]
+    figure = comparison_drawing(quorum)
+    assert points(figure, "Failed") == [(3, 0.0), (5, 0.05)]
+    assert points(figure, "No agreement") == [(r.rounds, 1 - r.agreed_in_rounds) for r in found]
+
+
+def test_the_exact_rate_is_drawn_even_if_no_sampled_election_failed():
+    found = measured([3], [1e-4], [2, 3])
+    (axes,) = panels(consensus_drawing(found), "Failed")
+    assert [row.failed_exact for row in found] in [[*line.get_ydata()] for line in axes.lines]
+
+
+@pytest.mark.parametrize(
+    ("boards", "scale"), [([3, 4, 5], "linear"), ([2, 8, 14], "log"), ([10, 11, 15, 30], "log")]
+)
+def test_both_axes_against_boards_have_the_same_scale(boards, scale):
+    figure = consensus_drawing(measured(boards, [0.0], [None]))
+    assert [(axes.get_xscale(), axes.get_yscale()) for axes in figure.axes] == [(scale, scale)] * 2

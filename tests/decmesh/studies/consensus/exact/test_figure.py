@@ -100,3 +100,11 @@ def test_the_same_rows_give_the_same_files(tmp_path):
     first, second = (exact_figure([never()], tmp_path / name) for name in "ab")
     assert [path.name for path in first] == ["a.svg", "a.png"]
     assert [path.read_bytes() for path in first] == [path.read_bytes() for path in second]
+
+
+def test_failed_is_the_first_rate_of_max_consensus_only():
+    failed = row(0.1, outcome="no agreement")
+    first, _ = drawn(ROW, failed).axes
+    assert first.get_ylabel().startswith("Failed")
+    assert lines(first) == [[[1e-4, -1.0]]]
+    assert drawn(failed._replace(protocol="quorum")).axes[0].get_ylabel().startswith("No agreement")
