@@ -31,6 +31,7 @@ from decmesh.stability.election_network import (
     loss_rate,
 )
 from decmesh.stability.linear_plant import standing_posture_rad
+from decmesh.stability.loss_rounds import LossRounds
 from decmesh.stability.rounds import WIRELESS_ROUNDS_MAX, has_built_in_rounds, round_advice
 from decmesh.stability.switched import LARGE_STATES, not_modelled, postures_rad
 from decmesh.stability.switched_loop import SwitchedLoop
@@ -63,6 +64,8 @@ class Agreement(NamedTuple):
     """Quorum elections: expected share of epochs with no board enabled; None if not estimated."""
     failure_bound: float | None = None
     """If the sampled share is 0: its upper bound at 95 % confidence. Otherwise None."""
+    under_loss: LossRounds | None = None
+    """Max-consensus on a tree: the rate of failed elections, and the rounds that make it rare."""
 
     @property
     def fails(self) -> bool:

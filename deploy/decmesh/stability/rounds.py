@@ -78,11 +78,10 @@ def round_advice(scenario: Scenario, bus: BusForecast | None = None) -> RoundAdv
     For one of two legs, `bus` is its `leg_forecast`.
     """
     election, robot, bus = scenario.election, fixed_robot(scenario), bus or bus_forecast(scenario)
-    phases = list(_phases(robot))
     if bus is not None:  # Sockets take part in the bus, but not in this analysis.
         kept = tuple(link for link in bus.links if max(link[:2]) < len(robot.boards))
         bus = bus._replace(links=kept)
-        phases = [Phase(tick, _with_bus_delays(bus, links)) for tick, links in phases]
+    phases = link_phases(robot, bus)
     slowest = _slowest(phases)
     starved = bus is not None and any(link.starved for link in bus.links)
     needed = None if starved else _rounds_needed(robot, slowest)
@@ -166,6 +165,14 @@ def _rounds_with_modules(scenario: Scenario) -> int:
         crossing = crossing_rounds(robot, _slowest(list(_phases(robot))))
         needed = max(needed, scenario.election.active_protocol.rounds_needed(crossing))
     return needed
+
+
+def link_phases(scenario: Scenario, bus: BusForecast | None) -> list[Phase]:
+    """Return the links at the start and after each change, including the delays of a bus."""
+    return [
+        Phase(tick, links if bus is None else _with_bus_delays(bus, links))
+        for tick, links in _phases(scenario)
+    ]
 
 
 def _phases(scenario: Scenario) -> Iterator[Phase]:

@@ -3,6 +3,8 @@
 from rich import box
 from rich.table import Table
 
+LEGEND_COLUMNS = 80
+
 
 def titled_table(title: str) -> Table:
     """Return an empty table with a title. The caller adds the columns."""

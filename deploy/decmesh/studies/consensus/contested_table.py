@@ -13,10 +13,10 @@ from decmesh.studies.consensus.table import (
     CASE_HEADINGS,
     case_cells,
     new_table,
-    percent,
     sections,
     variant_columns,
 )
+from decmesh.tabular.percentages import percent
 
 CONTESTED_LEGEND = """\
 began agreed: epochs that needed no round, e.g. because a leader stayed in

@@ -6,7 +6,7 @@ from math import isnan
 from decmesh.studies.consensus.quantity_figure import Quantity, point_of
 from decmesh.studies.consensus.rates import INTERVAL, Rate
 from decmesh.studies.consensus.run import ConsensusRow, Quantiles
-from decmesh.studies.consensus.table import percent
+from decmesh.tabular.percentages import percent
 
 
 def flat_caption(

@@ -6,8 +6,8 @@ from math import comb
 import pytest
 
 from decmesh.studies.consensus import network, run, table
+from decmesh.studies.consensus.headline_table import headline_table
 from decmesh.studies.consensus.missed_failures import missed_failures_note
-from decmesh.studies.consensus.theory import MeasuredAndExpected, TheoryComparison
 from decmesh.tabular.confidence import CONFIDENCE, bound_text, upper_bound
 from module_agent.custom.program import REFERENCE
 from tests.commands import decmesh
@@ -110,7 +110,7 @@ def test_the_smallest_sample_sets_the_bound_and_faulted_elections_do_not_count(c
 @pytest.mark.parametrize("build", [table.rounds_table, table.comparison_table])
 @pytest.mark.parametrize(
     ("epochs", "rare", "common"),
-    [(1000, "0.1", "99.9"), (5000, "0.02", "99.98"), (10**7, "<0.001", ">99.999")],
+    [(1000, "0.10", "99.9"), (5000, "0.020", "99.98"), (10**7, "1.0e-5", ">99.999")],
 )
 def test_one_failure_is_never_rounded_away(clean, build, epochs, rare, common):
     counts = {"enabled_1": epochs - 1, "enabled_2_or_more": 1, "agreed_epochs": epochs}
@@ -118,10 +118,9 @@ def test_one_failure_is_never_rounded_away(clean, build, epochs, rare, common):
     assert {rare, common} <= set(cells(build([row])))
 
 
-def test_a_small_theoretical_share_is_not_rounded_away():
-    several, agreed = MeasuredAndExpected(0.0, 2e-4, 0.0), MeasuredAndExpected(1.0, 1 - 2e-8, 0.0)
-    comparison = TheoryComparison(1e-4, "two ends", 300, several, agreed, several)
-    assert {"0.02%", ">99.999%"} <= set(cells(table.theory_table([comparison])))
+def test_a_small_exact_rate_is_not_rounded_away(clean):
+    row = clean._replace(failed_exact=0.0, failed_exact_worst=2.34e-12)
+    assert {"<1e-99", "2.3e-10"} <= set(cells(headline_table([row])))
 
 
 @pytest.mark.slow

@@ -125,7 +125,7 @@ def test_the_table_fits_a_terminal_and_has_the_numbers_of_the_file(
     for line, row in zip(cells, summaries, strict=True):
         fractions = (row.agreed_in_diameter, row.agreed_in_rounds, *_enabled(row))
         assert line[-5:] == [f"{100.0 * fraction:.1f}" for fraction in fractions]
-        assert line[-9:-5] == [f"{value:.0f}" for value in row.agreement_rounds if value]
+        assert line[-10:-6] == [f"{value:.0f}" for value in row.agreement_rounds if value]
     assert not any("…" in cell for line in rendered(rounds_table(summaries)) for cell in line)
 
 
@@ -186,7 +186,7 @@ def test_command_prints_tables_and_writes_csv_and_figure(tmp_path: Path) -> None
     assert process.returncode == 0, process.stderr
     assert process.stderr == ""
     assert "\x1b" not in process.stdout
-    assert "theory" in process.stdout
+    assert "exact" in process.stdout
     names = ["consensus.csv", "consensus.svg", "consensus.png"]
     assert {path.name for path in tmp_path.iterdir()} == {*names, "runs.jsonl"}
     assert process.stdout.splitlines()[-3:] == [str(tmp_path / name) for name in names]

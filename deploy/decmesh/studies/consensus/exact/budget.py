@@ -71,8 +71,7 @@ def check_size(case: ConsensusCase, *, bursts: bool = False) -> None:
     """Raise ValueError at once if a case is too large even for a bounded search."""
     if case.boards > BOARDS_MAX:
         raise ValueError(
-            f"--exact supports at most {BOARDS_MAX} boards, but {case.network} has {case.boards};"
-            " use fewer boards, or sample without --exact"
+            f"--exact supports at most {BOARDS_MAX} boards, but {case.network} has {case.boards}"
         )
     arcs, network = len(arc_table(case.topology).senders), f"{case.network} of {case.boards} boards"
     if arcs * case.rounds > FRAMES_MAX:

@@ -5,18 +5,19 @@ from typing import NamedTuple
 
 from decmesh.failure import FailedError
 from decmesh.studies.consensus.case import ConsensusCase
-from decmesh.studies.consensus.exact.budget import BOARDS_MAX, check_size
+from decmesh.studies.consensus.exact.budget import check_size
 from decmesh.studies.consensus.exact.other_values import with_other_values
 from decmesh.studies.consensus.exact.results import ExactResult
 from decmesh.studies.consensus.exact.search import search
 from decmesh.studies.consensus.exact.series_sample import with_series
-from decmesh.studies.consensus.graphs import GRAPHS
 from decmesh.studies.consensus.request import (
     RANGES,
     WEAKEST,
     ConsensusRequest,
     case_notes,
     cases_of,
+    check_searchable_boards,
+    most_family_boards,
 )
 from decmesh.studies.consensus.rule_network import ProtocolFailedError
 from decmesh.studies.consensus.variants import checked_tick_ns
@@ -41,6 +42,7 @@ def plan_of(request: ConsensusRequest) -> ExactPlan:
     losses = list(dict.fromkeys(case.loss for case in with_losses))
     cases = list(dict.fromkeys(case._replace(loss=0.0) for case in with_losses))
     for case in cases:
+        check_searchable_boards(request, case.boards, case.network)
         check_size(case, bursts=request.burst is not None)
     burst_ticks = _burst_ticks(request, max(losses))
     return ExactPlan(cases, losses, burst_ticks, list(_notes(request, cases)))
@@ -81,13 +83,7 @@ def _check_options(request: ConsensusRequest) -> None:
     }
     for option in filter(given.get, given):
         raise ValueError(f"--exact cannot be combined with {option}; omit one of them")
-    has_family = request.graphs is None or any(graph in GRAPHS for graph in request.graphs)
-    # `check_size` needs the cases, and those of large networks take long to build.
-    if has_family and (boards := max(request.boards or [0])) > BOARDS_MAX:
-        raise ValueError(
-            f"--boards {boards} is too many, because --exact supports at most {BOARDS_MAX}; use"
-            " fewer boards, or sample without --exact"
-        )
+    check_searchable_boards(request, most_family_boards(request))
 
 
 def _burst_ticks(request: ConsensusRequest, loss: float) -> float | None:

@@ -1,0 +1,122 @@
+"""The lines of `check` on elections: how many fail, and the rounds that the links need."""
+
+from collections.abc import Iterator
+
+from decmesh.stability.agreement import Agreement
+from decmesh.stability.loss_rounds import ROUNDS_MAX, LossRounds
+from decmesh.stability.rounds import round_overrides
+from decmesh.stability.stability import Stability
+from decmesh.tabular.confidence import bound_text
+from decmesh.tabular.percentages import probability_percent
+from protocol.process.shell import set_options
+from protocol.robot.scenario import Scenario
+
+
+def election_warnings(
+    scenario: Scenario, result: Stability, remedy: str | None = None
+) -> list[str]:
+    """Return a warning if elections fail even when no frame is lost."""
+    agreement, rounds = result.agreement, scenario.election.rounds
+    if agreement is None or not agreement.fails:
+        return []
+    if agreement.rounds_needed is None:
+        return ["election.rounds: no number was found that gives one winner on these links"]
+    problems = []
+    if agreement.never_complete:
+        problems.append("election.incomplete: 'keep-last' discards epochs with a delayed vote")
+    if agreement.rounds_needed > rounds:
+        effect = (
+            "the most urgent board can lose, or none wins"
+            if scenario.election.active_protocol.has_one_winner_at_most
+            else "several boards can win"
+        )
+        problems.append(
+            f"election.rounds: {rounds} rounds are too few for these links, so {effect};"
+            f" {agreement.rounds_needed} rounds are needed without loss"
+        )
+    fix = remedy or f"use {set_options(agreement.fix)}"
+    return ["; ".join([*problems, fix])]
+
+
+def agreement_lines(scenario: Scenario, result: Stability) -> list[str]:
+    """Return the rate of failed elections where it is known, and then the sampled estimate."""
+    if (agreement := result.agreement) is None:
+        return []
+    if (under_loss := agreement.under_loss) is None:
+        return _sampled_lines(scenario, agreement)
+    lines = [_failed_line(scenario, under_loss)]
+    is_in_warning = (
+        agreement.fails and under_loss.worst.rounds_per_million == agreement.rounds_needed
+    )
+    if not is_in_warning:
+        lines += _goal_lines(scenario, under_loss)
+    if agreement.rounds_needed is not None and not agreement.fails:
+        lines.append(f"  without loss: {_rounds(agreement.rounds_needed)}")
+    # Every epoch with several winners has failed, so a sample without one adds nothing.
+    return lines + (_sampled_lines(scenario, agreement) if agreement.several_winners else [])
+
+
+def _failed_line(scenario: Scenario, under_loss: LossRounds) -> str:
+    reason = under_loss.bound_reason
+    mean, worst = (
+        "up to " * bool(reason) + probability_percent(each.rate, round_up=bool(reason))
+        for each in (under_loss.mean, under_loss.worst)
+    )
+    basis = f"upper bounds, because {reason}" if reason else "exact"
+    if _has_other_faults(scenario):
+        basis += "; only loss and delay are counted"
+    return (
+        f"failed elections with {_rounds(scenario.election.rounds)}: {worst} % for the worst-placed"
+        f" winner, {mean} % as the mean of all winners ({basis})"
+    )
+
+
+def _has_other_faults(scenario: Scenario) -> bool:
+    """Return whether an event or a late board could fail further elections."""
+    can_be_late = any(
+        board.clock.skew_ppm or board.clock.overrun_ticks or board.mcu for board in scenario.boards
+    )
+    return bool(scenario.events or scenario.leader_events or can_be_late)
+
+
+def _goal_lines(scenario: Scenario, under_loss: LossRounds) -> Iterator[str]:
+    """Yield the rounds of the worst-placed winner, because a body favours some of its boards."""
+    mean, worst, _ = under_loss
+    for goal, rounds, mean_rounds in (
+        ("1,000", worst.rounds_per_thousand, mean.rounds_per_thousand),
+        ("a million", worst.rounds_per_million, mean.rounds_per_million),
+    ):
+        line = f"  for 1 in {goal}: "
+        if rounds is None:
+            yield f"{line}over {ROUNDS_MAX:,} rounds; reduce the loss or shorten its bursts"
+            continue
+        line += f"{_rounds(rounds)} (mean: {mean_rounds})"
+        if rounds >= scenario.election.period_ticks:
+            line += " and a longer election period, which can destabilise the robot"
+        if rounds > scenario.election.rounds:
+            overrides = tuple(round_overrides(scenario, rounds))
+            # The verdicts do not cover another period or frame.
+            line += f"; {'check again with' if overrides[1:] else 'use'} {set_options(overrides)}"
+        yield line
+
+
+def _rounds(count: int) -> str:
+    return f"{count} round{'s' * (count != 1)}"
+
+
+def _sampled_lines(scenario: Scenario, agreement: Agreement) -> list[str]:
+    """Return the expected share of epochs with several winners or none, or else its bound."""
+    if agreement.failure_bound is not None:
+        outcome = "several winners" if agreement.no_winner is None else "no winner"
+        line = (
+            f"epochs with {outcome}: none in the sample ({agreement.basis}), but their share can be"
+            f" up to {bound_text(agreement.failure_bound)}"
+        )
+        if scenario.election.air is None:
+            line += "; for frame loss on a small network, use decmesh measure consensus --exact"
+        return [line]
+    if not (share := agreement.several_winners or agreement.no_winner):
+        return []
+    percent = float(f"{100 * share:.2g}")
+    outcome = "several winners are" if agreement.several_winners else "no winner is"
+    return [f"{outcome} expected in about {percent:g} % of epochs ({agreement.basis})"]

@@ -1,0 +1,120 @@
+"""The rate of failed elections that `check` gives, against seeded runs of robots."""
+
+from math import sqrt
+
+import numpy as np
+import pytest
+
+from decmesh.recording.epochs import epochs
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.prepare import prepare
+from decmesh.scenario.uses import INSPECT
+from decmesh.stability.agreement import agreement
+from decmesh.stability.election_text import agreement_lines
+from decmesh.stability.loss_rounds import loss_rounds
+from decmesh.stability.rounds import round_advice
+from decmesh.stability.stability import Stability
+from decmesh.stability.tree_flooding import failure_rates, not_crossed
+from protocol.robot.events import PERFECT
+from protocol.robot.occupancy import fixed_robot
+
+CHAIN, BUS = "chain body.modules=5", "bus.kind=can-fd run.link_frame=compact"
+BURSTS = "link.burst_start=0.02 link.burst_end=0.2"
+LOSS_EVENT = 'event=[{{at_s={},do="loss",link="j2-j3",loss=0.3,one_way=true}}]'
+LONG_RUN = " run.duration_s=30 election.period_s=0.03"
+EXACT = [
+    "paper link.loss=0.15 election.rounds=3",
+    "two-arms link.loss=0.3",
+    f"{CHAIN} election.rounds=4 {LOSS_EVENT.format(0)}",
+    f"{CHAIN} link.loss=0.1 link.delay_ms=1 election.rounds=9",
+    "paper link.loss=0.05 link.corrupt=0.1 link.duplicate=0.5 election.rounds=3",
+    f"{CHAIN} {BURSTS} link.burst_loss=0.7 link.loss=0.05 election.rounds=6",
+    f"{CHAIN} {BUS} bus.per=cable link.loss=0.1 election.rounds=5",
+]
+BOUNDED = [
+    "paper link.loss=0.15 link.jitter_ms=2 election.rounds=6",
+    f"paper {BUS} bus.every_ticks=3 link.loss=0.2 election.rounds=9",
+    f"paper {BUS} bus.every_ticks=3 {BURSTS} election.rounds=18",
+    f"{CHAIN} election.rounds=4 {LOSS_EVENT.format(10)}",
+    "add-module link.loss=0.1 election.rounds=3",
+]
+
+
+def robot(words):
+    name, *settings = words.split()
+    return prepare(name, settings, INSPECT).scenario
+
+
+def lines(words):
+    scenario = robot(words)
+    found = agreement(scenario)._replace(under_loss=loss_rounds(scenario))
+    return agreement_lines(scenario, Stability(None, None, agreement=found))
+
+
+@pytest.mark.parametrize("words", EXACT)
+def test_a_run_fails_at_the_exact_rates_of_its_most_urgent_boards(words):
+    scenario = robot(words + LONG_RUN)
+    links, rounds = round_advice(scenario).phases[-1].links, scenario.election.rounds
+    parents = fixed_robot(scenario).structure.parents
+    rates = failure_rates(parents, lambda *pair: not_crossed(links.get(pair, PERFECT), rounds))[
+        :, -1
+    ]
+    mean, worst, bound_reason = loss_rounds(scenario)
+    assert bound_reason is None
+    assert (mean.rate, worst.rate) == pytest.approx((rates.mean(), rates.max()))
+    run = epochs(simulated(scenario))
+    each = rates[np.nanargmax(run.w_rad[:, : len(rates)], axis=1)]
+    deviation = sqrt((each * (1 - each)).sum())
+    assert 0 < run.failed(scenario.election).sum() == pytest.approx(each.sum(), abs=3.5 * deviation)
+
+
+@pytest.mark.parametrize("words", BOUNDED)
+def test_a_run_stays_within_the_bound(words):
+    scenario = robot(words + LONG_RUN)
+    _, worst, bound_reason = loss_rounds(scenario)
+    assert bound_reason
+    failed = epochs(simulated(scenario)).failed(scenario.election)
+    # The bound is on a probability, which a sample exceeds by chance if the bound is tight.
+    assert 0 < failed.mean() <= worst.rate + 3 * sqrt(worst.rate / len(failed)) < 1
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "link.loss=0",
+        "link.loss=1",
+        "election.incomplete=keep-last",
+        "election.protocol=quorum",
+        "election.protocol=event-triggered",
+        "election.medium=wireless",
+        "election.enabled=false",
+        'network.spare_links=["ankle-hip"]',
+        "bus.kind=can",
+    ],
+)
+def test_there_is_no_rate_without_loss_or_outside_the_model(setting):
+    assert loss_rounds(robot(f"paper link.loss=0.1 {setting}")) is None
+
+
+def test_two_legs_have_the_rate_of_the_worse_one():
+    pytest.importorskip("mujoco")
+    event = 'event=[{{at_s=0,do="loss",link="{0}knee-{0}hip",loss=0.3}}] election.rounds=3'
+    both = loss_rounds(robot(f"paper body.legs=2 {event.format('right_')}"))
+    assert both == (*loss_rounds(robot(f"paper {event.format('')}"))[:2], "the legs differ")
+
+
+def test_a_bound_is_labelled_and_rounded_up():
+    first = lines("paper link.loss=0.15 link.jitter_ms=2 election.rounds=7")[0]
+    assert "up to 6.1 % for the worst-placed winner" in first  # 0.15² · (3 − 2 · 0.15)
+    assert first.endswith("(upper bounds, because the delay varies)")
+
+
+def test_rounds_beyond_the_period_come_with_valid_settings():
+    words = "paper link.burst_start=0.01 link.burst_end=0.1"
+    _, thousand, million, lossless, *_ = lines(words)
+    assert "period" not in thousand
+    assert "a longer election period" in million
+    assert lossless == "  without loss: 2 rounds"
+    for line, goal in ((thousand, 1e-3), (million, 1e-6)):
+        advised = robot(" ".join([words, *line.split("--set")[1:]]))
+        assert 0.8 * goal < loss_rounds(advised).worst.rate <= goal
