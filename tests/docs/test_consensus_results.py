@@ -63,6 +63,17 @@ def test_network_sizes_give_the_documented_rounds(tmp_path: Path) -> None:
         assert float(row["latency_ms_p50"]) == int(row["agreement_rounds_p50"])
 
 
+def test_lines_need_the_documented_rounds_under_loss(tmp_path: Path) -> None:
+    title = "Rounds under loss"
+    rows = measured_rows(f"{command_of(title)} --epochs 1", tmp_path)
+    for boards, *documented in documented_rows(title):
+        thousand, million = (
+            [row[f"rounds_per_{goal}_worst"] for row in rows if row["boards"] == boards]
+            for goal in ("thousand", "million")
+        )
+        assert documented == thousand + million[1:]
+
+
 def test_protocol_comparison_gives_the_documented_table(tmp_path: Path) -> None:
     title = "Failed elections under loss"
     counts = ("agreed_epochs", "enabled_2_or_more", "enabled_0")
