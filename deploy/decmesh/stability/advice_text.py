@@ -1,9 +1,11 @@
 """Text for the advice of `check`: the remedy, its evidence, and the events that it leaves out."""
 
 from decmesh.stability.bus import is_overloaded
+from decmesh.stability.election_network import loss_rate
 from decmesh.stability.late_links import late_ticks
 from decmesh.stability.network_remedies import changes_bus_hardware
 from decmesh.stability.rotor_advice import changes_rotors
+from decmesh.stability.rounds import link_phases
 from decmesh.stability.stability import Stability, is_unstable, overall
 from decmesh.stability.trial_events import omitted_events
 from protocol.process.shell import set_options
@@ -17,6 +19,7 @@ ROTOR_NOTE = (
     " gear ratio squared"
 )
 BUS_NOTE = "the advice below is a change of hardware: it needs more bus lines or a faster bus"
+LOSS_NOTE = "the rounds below allow for no lost frame: check again with them for the failure rate"
 
 
 def advice_lines(scenario: Scenario, result: Stability, *, is_resolved: bool = False) -> list[str]:
@@ -25,6 +28,7 @@ def advice_lines(scenario: Scenario, result: Stability, *, is_resolved: bool = F
     if result.advice:
         notes += [BUS_NOTE] if changes_bus_hardware(result.advice) else []
         notes += [ROTOR_NOTE] if changes_rotors(result.advice) else []
+        notes += [LOSS_NOTE] if _sets_rounds_despite_loss(scenario, result) else []
         claim = "expected" if result.unconfirmed else "verified"
         has_own_law = any(board.controller for board in scenario.boards)  # No model has its loop.
         effect = (
@@ -42,6 +46,12 @@ def advice_lines(scenario: Scenario, result: Stability, *, is_resolved: bool = F
         blames_links = result.stable is not False and bool(late_ticks(scenario))
         return [*notes, NOT_FOUND + "; shorten the link delays" * blames_links]
     return notes
+
+
+def _sets_rounds_despite_loss(scenario: Scenario, result: Stability) -> bool:
+    links = (link for phase in link_phases(scenario, None) for link in phase.links.values())
+    sets_rounds = any(setting.startswith("election.rounds=") for setting in result.advice)
+    return sets_rounds and any(map(loss_rate, links))
 
 
 def warning_remedy(result: Stability, *, as_json: bool) -> str | None:

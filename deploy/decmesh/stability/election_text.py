@@ -11,6 +11,11 @@ from decmesh.tabular.percentages import probability_percent
 from protocol.process.shell import set_options
 from protocol.robot.scenario import Scenario
 
+NO_EXACT_RATE = (
+    "failed elections: no exact rate for this network or protocol; they can be far more frequent"
+    " than several winners, so measure them with decmesh study"
+)
+
 
 def election_warnings(
     scenario: Scenario, result: Stability, remedy: str | None = None
@@ -43,7 +48,9 @@ def agreement_lines(scenario: Scenario, result: Stability) -> list[str]:
     if (agreement := result.agreement) is None:
         return []
     if (under_loss := agreement.under_loss) is None:
-        return _sampled_lines(scenario, agreement)
+        sampled = _sampled_lines(scenario, agreement)
+        # A quorum election fails only without a winner, which the estimate covers.
+        return [NO_EXACT_RATE] * bool(sampled and agreement.no_winner is None) + sampled
     lines = [_failed_line(scenario, under_loss)]
     is_in_warning = (
         agreement.fails and under_loss.worst.rounds_per_million == agreement.rounds_needed
@@ -64,7 +71,7 @@ def _failed_line(scenario: Scenario, under_loss: LossRounds) -> str:
     )
     basis = f"upper bounds, because {reason}" if reason else "exact"
     if _has_other_faults(scenario):
-        basis += "; only loss and delay are counted"
+        basis += "; cuts, unplugs and late boards are not counted"
     return (
         f"failed elections with {_rounds(scenario.election.rounds)}: {worst} % for the worst-placed"
         f" winner, {mean} % as the mean of all winners ({basis})"

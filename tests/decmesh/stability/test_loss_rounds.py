@@ -9,6 +9,7 @@ from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.uses import INSPECT
+from decmesh.stability.advice_text import LOSS_NOTE, advice_lines
 from decmesh.stability.agreement import agreement
 from decmesh.stability.election_text import agreement_lines
 from decmesh.stability.loss_rounds import loss_rounds
@@ -105,7 +106,7 @@ def test_two_legs_have_the_rate_of_the_worse_one():
 
 def test_a_bound_is_labelled_and_rounded_up():
     first = lines("paper link.loss=0.15 link.jitter_ms=2 election.rounds=7")[0]
-    assert "up to 6.1 % for the worst-placed winner" in first  # 0.15² · (3 − 2 · 0.15)
+    assert "up to 6.1 % for the worst-placed winner" in first  # 0.15² · (3 - 2 · 0.15)
     assert first.endswith("(upper bounds, because the delay varies)")
 
 
@@ -118,3 +119,20 @@ def test_rounds_beyond_the_period_come_with_valid_settings():
     for line, goal in ((thousand, 1e-3), (million, 1e-6)):
         advised = robot(" ".join([words, *line.split("--set")[1:]]))
         assert 0.8 * goal < loss_rounds(advised).worst.rate <= goal
+
+
+def test_the_lines_name_what_the_rate_leaves_out():
+    assert "cuts, unplugs and late boards are not counted" in lines("blackout link.loss=0.2")[0]
+    assert "no exact rate" in lines("wireless link.loss=0.2")[0]
+
+
+@pytest.mark.parametrize("loss", [0, 0.1])
+def test_advised_rounds_mention_the_loss_that_they_ignore(loss):
+    result = Stability(None, None, advice=("election.rounds=13",))
+    assert (LOSS_NOTE in advice_lines(robot(f"paper link.loss={loss}"), result)) == bool(loss)
+
+
+def test_a_setting_that_selects_no_link_gets_a_note():
+    prepared = prepare("paper", ["link.loss=0.1", "link.link=knee-hip"], INSPECT)
+    assert prepared.scenario.initial_link_faults == robot("paper link.loss=0.1").initial_link_faults
+    assert any(note.startswith("link.link has no effect") for note in prepared.notes)

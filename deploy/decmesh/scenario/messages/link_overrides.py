@@ -51,3 +51,13 @@ def _is_milder(scenario: Scenario, action: LinkCommand, parameter: str) -> bool:
         for pair, initial in scenario.initial_link_faults.items()
         if applies_to(action, *pair)
     )
+
+
+def link_selector_notes(settings: Iterable[str]) -> Iterator[str]:
+    """Yield a note on a setting that seems to narrow the others, but adds a table of its own."""
+    keys = {setting.partition("=")[0].strip() for setting in settings}
+    for key in sorted(keys & {"link.link", "link.one_way"}):
+        yield (
+            f"{key} has no effect, because each setting of link adds its own table; set one table,"
+            """ as in --set 'link=[{link="A-B", one_way=true, loss=0.1}]'"""
+        )

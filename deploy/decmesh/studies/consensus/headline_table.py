@@ -18,7 +18,7 @@ from decmesh.studies.consensus.tree_rates import CELLS_MAX
 from decmesh.tabular.percentages import percent, probability_percent
 
 RATE_HEADINGS = ("failed\nsample\n%", "exact\nmean\n%", "exact\nworst\n%")
-THOUSAND_HEADINGS = ("R for\n0.1 %\nmean", "worst")
+THOUSAND_HEADINGS = ("R for\n0.1 %\nmean", "R for\n0.1 %\nworst")
 EXACT_LEGEND = """\
 mean: any board is the most urgent, as in the sample. worst: the worst-placed.
 R for 0.1 %: the rounds with which at most 1 in 1,000 elections fails."""
@@ -77,7 +77,7 @@ def exact_tables(rows: Sequence[ConsensusRow]) -> list[Table | str]:
             *RATE_HEADINGS,
             *THOUSAND_HEADINGS,
             "R for\n1e-6\nmean",
-            "worst",
+            "R for\n1e-6\nworst",
         ),
     )
     for above, row in sections(table, rows):
