@@ -44,7 +44,7 @@ def rig_folder() -> Path:
 
     Raises `OSError` if it is a symbolic link or belongs to another user.
     """
-    runtime = xdg_folder("XDG_RUNTIME_DIR")
+    runtime = _runtime_folder()
     folder = runtime / "decmesh" if runtime else _fallback_folder()
     with suppress(FileExistsError):
         folder.mkdir(mode=0o700, parents=True)
@@ -203,6 +203,15 @@ def try_lock(descriptor: int) -> bool:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         return True
     return False
+
+
+def _runtime_folder() -> Path | None:
+    """Return `XDG_RUNTIME_DIR`, unless it cannot be created: a batch job inherits a stale one."""
+    if runtime := xdg_folder("XDG_RUNTIME_DIR"):
+        with suppress(OSError):
+            runtime.mkdir(parents=True, exist_ok=True)
+            return runtime
+    return None
 
 
 def _fallback_folder() -> Path:
