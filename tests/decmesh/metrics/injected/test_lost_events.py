@@ -183,3 +183,13 @@ def test_a_plug_after_an_abandoned_unplug_is_not_timed():
     run = simulated(load("paper", ["run.duration_s=0.2"]))
     run = replace(run, events=[*run.events, (50, Unplug(1)), (100, Plug(1))])
     assert RunAnalysis(run).plugs == []
+
+
+@pytest.mark.parametrize("departs", [False, True])
+def test_a_module_that_stays_after_its_unplug_is_a_lost_event(departs):
+    events = '{at_s=0.02,do="plug",joint="neck",module="head"},{at_s=0.1,do="unplug",joint="neck"}'
+    run = simulated(load("add-module", ["run.duration_s=0.2", f"event=[{events}]"]))
+    kept = [entry for entry in run.events if departs or not isinstance(entry[1], Departure)]
+    assert ["unplug" in line for line in messages(replace(run, events=kept))] == [True] * (
+        not departs
+    )
