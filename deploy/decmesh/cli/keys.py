@@ -1,5 +1,6 @@
 """`decmesh keys`: create certificates for a robot that runs on several machines."""
 
+import os
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Annotated
@@ -11,7 +12,7 @@ from decmesh.cli.scenarios import ScenarioArgument
 from decmesh.cli.terminal import JsonOption, SetOption, log_notes, out, print_files, print_json
 from decmesh.failure import writing
 from decmesh.scenario.uses import CONVERT
-from protocol.robot.scenario import Security
+from protocol.robot.scenario import ScenarioError, Security
 
 VALID_DAYS = 365
 
@@ -39,8 +40,16 @@ def keys(
     from decmesh.launch.certificates import key_files
     from decmesh.scenario.prepare import prepare
     from decmesh.scenario.writing import inline
+    from protocol.process.scenario_loader import is_resolved
 
-    prepared = prepare(scenario, settings or [], CONVERT)
+    try:
+        prepared, is_completed = prepare(scenario, settings or [], CONVERT), False
+    except ScenarioError:
+        if is_resolved(scenario):
+            raise
+        # The scenario may lack only the result of this command. Any other error is raised again.
+        secured = ["rig.security=mtls", f"rig.keys={inline(str(folder.absolute()))}"]
+        prepared, is_completed = prepare(scenario, [*(settings or []), *secured], CONVERT), True
     log_notes(prepared.notes)
     loaded = prepared.scenario
     contents = key_files(loaded, now=datetime.now(UTC), valid_days=valid_days)
@@ -56,12 +65,13 @@ def keys(
         print_json({"files": files, "valid_days": valid_days})
         return
     print_files(files)
-    missing = []
-    if loaded.rig.security is not Security.MTLS:
+    rig, missing = loaded.rig, []
+    if is_completed or rig.security is not Security.MTLS:
         missing.append('security = "mtls"')
-    if loaded.rig.keys is None or Path(loaded.rig.keys).resolve() != folder.resolve():
-        missing.append(f"keys = {inline(str(folder))}")
+    if is_completed or rig.keys is None or Path(rig.keys).resolve() != folder.resolve():
+        # In a file, a relative path starts in that file's folder.
+        path = folder if folder.is_absolute() else os.path.relpath(folder, Path(scenario).parent)
+        missing.append(f"keys = {inline(str(path))}")
     if missing:
-        out.print(
-            f"Add to [rig] in the scenario: {', '.join(missing)}", highlight=False, soft_wrap=True
-        )
+        for line in ("Set in the table [rig] of the scenario:", *missing):
+            out.print_line(line)

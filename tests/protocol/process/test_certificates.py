@@ -20,8 +20,8 @@ def write_keys(folder: Path, *, now: datetime = NOW) -> Path:
 
 
 @pytest.mark.slow
-def test_certificate_tolerates_hours_of_clock_offset(tmp_path: Path) -> None:
-    for hours in (-12, 0, 12):
+def test_certificate_tolerates_a_clock_that_is_years_behind(tmp_path: Path) -> None:
+    for hours in (-12, 0, 12, 500_000):
         folder = write_keys(tmp_path / f"{hours}", now=NOW + timedelta(hours=hours))
         assert all(
             local_certificate_problem(str(folder), role) is None for role in holders(["knee"])
@@ -33,8 +33,10 @@ def test_certificate_tolerates_hours_of_clock_offset(tmp_path: Path) -> None:
     [(12, "certificate has expired"), (-3, "certificate is not yet valid")],
 )
 def test_certificate_outside_its_validity_period_is_reported(
-    age_days: int, message: str, tmp_path: Path
+    age_days: int, message: str, tmp_path: Path, monkeypatch
 ) -> None:
+    issued = NOW - timedelta(days=age_days + 1)  # Up to 0.9.0, the validity began here.
+    monkeypatch.setattr("decmesh.launch.certificates.VALID_FROM", issued)
     folder = write_keys(tmp_path / "keys", now=NOW - timedelta(days=age_days))
     problem = local_certificate_problem(str(folder), "knee")
     assert problem is not None
