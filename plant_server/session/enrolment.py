@@ -8,6 +8,7 @@ Rule 4: boards that outlived a previous plant report its run ID. The new run the
 Rule 5: before the run begins, a board may lack a `dispensable` feature. The run then omits it.
 Rule 6: a board without version 3 of the fail-operational rules may have the digest of the same
         scenario with version 2, because it follows that version anyway.
+Rule 7: a deployed board needs only the robot digest, so its folder serves any duration and events.
 """
 
 from collections.abc import Callable
@@ -44,6 +45,7 @@ class Enrolment:
         joints: list[str],
         adjacency: Adjacency,
         digest: bytes,
+        robot_digest: str | None = None,
         features: int = 0,
         dispensable: int = 0,
         earlier_rules: dict[bytes, int] | None = None,
@@ -52,6 +54,7 @@ class Enrolment:
         self.joints = joints
         self.adjacency = adjacency
         self.digest = digest
+        self._robot_digest = robot_digest
         self._earlier_rules = earlier_rules or {}
         """By digest, the earlier failsafe rules with which a board may have this scenario."""
         self.features = features
@@ -88,12 +91,20 @@ class Enrolment:
         self,
         request: EnrolmentRequest,
         objection: Callable[[int], str | None] = lambda _board: None,
+        robot_digest: str = "",
     ) -> EnrolmentReply:
         """Accept a board, or reject it with a reason. Repeated requests only update `links_up`.
 
         `objection` is the last check: given the board index, it returns why its module is rejected.
         """
+        if robot_digest == self._robot_digest:
+            request = request._replace(scenario_digest=self.digest)
         verdict, reason = self._verdict(request)
+        if robot_digest and verdict is EnrolmentVerdict.OTHER_SCENARIO:
+            reason = (
+                "the board was deployed for a scenario with other settings than the plant's, apart"
+                " from duration and events; deploy again, and copy the board's folder too"
+            )
         if verdict is EnrolmentVerdict.ACCEPTED and (
             unsuitable := objection(self.joints.index(request.joint))
         ):

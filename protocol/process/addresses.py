@@ -13,7 +13,7 @@ from typing import NamedTuple
 Address = tuple[socket.AddressFamily, tuple[str, int] | tuple[str, int, int, int]]
 """An address family and a socket address of that family with port 0."""
 
-
+ALL_ADDRESSES = "0.0.0.0"  # noqa: S104 - each use gives its reason
 CONNECT_TIMEOUT_S = 1.0
 
 

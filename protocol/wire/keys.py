@@ -9,6 +9,8 @@ ENROL = "dec/@enrol"
 """Independent of version and rig, so that an incompatible board still gets a reply."""
 ANY_ENROL = f"{ENROL}/**"
 """The plant's queryable, which matches `ENROL` and the enrolment key of every joint."""
+ROBOT_DIGEST = "robot="
+"""The start of the selector parameter in which a deployed board sends `Scenario.robot_digest`."""
 BUILT_IN = "built-in"
 """The selector parameter with which the built-in board identifies itself when it enrols."""
 STAND_BY, EXIT = "stand-by", "exit"
@@ -104,3 +106,9 @@ def board_of(alive_key: str) -> tuple[str, int]:
         return joint, int(boot, 16)
     except ValueError:
         return joint, 0  # Not a board's token; no board has boot ID 0.
+
+
+def robot_digest_of(parameters: str) -> str:
+    """Return the robot digest in the selector parameters of an enrolment; "" if there is none."""
+    entries = (entry for entry in parameters.split(";") if entry.startswith(ROBOT_DIGEST))
+    return next(entries, "").removeprefix(ROBOT_DIGEST)

@@ -17,21 +17,23 @@ SHORT = "run.duration_s=0.3"
 
 
 def test_deployed_robot_started_in_reverse_order_matches_the_twin(tmp_path: Path) -> None:
-    robot, runtime_dir = tmp_path / "robot", tmp_path / "run"
+    robot, later, runtime_dir = tmp_path / "robot", tmp_path / "later", tmp_path / "run"
     runtime_dir.mkdir(0o700)
     unusual_port = (
         f"rig.base_port={20_000 + os.getpid() % 20_000}"  # Avoids other users' robots too.
     )
     with in_rig_folder_only(claim(load("paper", [unusual_port]), tmp_path)) as free:
-        settings = [SHORT, "rig.board_host=localhost", f"rig.base_port={free.rig.base_port}"]
+        settings = ["rig.board_host=localhost", f"rig.base_port={free.rig.base_port}"]
         settings += ["rig.security=mtls", f"rig.keys={tmp_path / 'keys'}"]
         options = [word for setting in settings for word in ("--set", setting)]
         assert decmesh("keys", "paper", "--to", str(tmp_path / "keys")).returncode == 0
         assert decmesh("deploy", "paper", "--to", str(robot), *options).returncode == 0
+        # The plant runs another experiment than the boards were deployed for.
+        assert decmesh("deploy", "paper", "--to", later, *options, "--set", SHORT).returncode == 0
         processes = [
             subprocess.Popen(
                 [sys.executable, *part.command.split()],
-                cwd=robot / part.name,
+                cwd=(later if part.name == "plant" else robot) / part.name,
                 env={**os.environ, "XDG_RUNTIME_DIR": str(runtime_dir)},
             )
             for part in reversed(parts(with_named_hosts(load("paper", settings)), {}))
@@ -43,5 +45,5 @@ def test_deployed_robot_started_in_reverse_order_matches_the_twin(tmp_path: Path
                 process.kill()
                 process.wait()
     assert codes == [0, 0, 0, 0]
-    (summary,) = (robot / "plant" / "runs").glob("*/summary.json")
+    (summary,) = (later / "plant" / "runs").glob("*/summary.json")
     assert json.loads(summary.read_bytes())["state_sha256"] == twin_digest(SHORT)

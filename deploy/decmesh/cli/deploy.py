@@ -57,6 +57,7 @@ def deploy(
         host_parts = parts.parts(placed, keys)
         files = folders.write(placed, host_parts, folder)
     warnings = list(dict.fromkeys(line for part in host_parts for line in part.warnings))
+    warnings += parts.loopback_warnings(placed)
     obstacle = compose.compose_obstacle(placed)
     if obstacle is not None:
         fix = "for containers, deploy a scenario without addresses"

@@ -10,13 +10,14 @@ from decmesh.failure import FailedError
 from decmesh.hosts import folders
 from decmesh.hosts.compose import compose_obstacle, containers
 from decmesh.hosts.libraries import pinned
-from decmesh.hosts.parts import HostPart, keys_of, parts, with_named_hosts
+from decmesh.hosts.parts import HostPart, keys_of, loopback_warnings, parts, with_named_hosts
 from decmesh.launch.certificates import key_files
 from decmesh.scenario.load import load
 from module_agent.firmware.config import board_config
 from module_agent.process import configuration
 from plant_server.__main__ import board_command
 from protocol.robot.scenario import Scenario, ScenarioError
+from tests.commands import decmesh
 
 HOSTS = ("rig.board_host=10.0.{n}.1", "rig.host=10.0.0.1", "rig.security=open")
 
@@ -165,3 +166,38 @@ def test_libraries_are_pinned_with_their_dependencies() -> None:
     assert "rich" in names
     assert "Pygments" in names
     assert all("==" in line for line in requirements)
+
+
+def test_the_deployed_keys_get_the_current_address(tmp_path: Path) -> None:
+    stored = key_files(load("paper"), now=datetime.now(UTC), valid_days=1)
+    write_files(tmp_path, stored)
+    plant, *_ = host_parts(load("paper", [*HOSTS[:2], "rig.security=mtls", f"rig.keys={tmp_path}"]))
+    assert b"10.0.0.1" in plant.files["keys/rig.json"]
+    assert {path.name: path.read_bytes() for path in tmp_path.iterdir()} == stored
+
+
+@pytest.mark.parametrize(
+    ("settings", "keys"),
+    [
+        ((), []),
+        (HOSTS, []),
+        (["rig.board_host=localhost"], []),
+        (["rig.host=10.0.0.1", "board.knee.host=10.0.2.1"], []),
+        ([*HOSTS, "board.hip.host=localhost"], []),
+        (HOSTS[:1], ["rig.host"]),
+        (["board.knee.host=10.0.2.1"], ["rig.host", "board.ankle.host"]),
+    ],
+)
+def test_a_remote_board_that_would_dial_loopback_gets_a_warning(settings, keys):
+    assert re.findall(r"set (\S+)", "\n".join(loopback_warnings(on_hosts(*settings)))) == keys
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("security", ["", 'security = "mtls"'])
+def test_the_keys_that_the_command_prints_complete_a_scenario(tmp_path, security):
+    start = 'extends = "paper"\n[rig]\nhost = "192.0.2.1"\n'
+    write_files(tmp_path, {"lab/far.toml": (start + security).encode()})
+    printed = decmesh("keys", "lab/far.toml", cwd=tmp_path).stdout.splitlines()
+    (tmp_path / "lab/far.toml").write_text(start + "\n".join(printed[-2:]))
+    plant, *_ = host_parts(load(str(tmp_path / "lab/far.toml")))
+    assert plant.files["keys/ca.pem"] == (tmp_path / "keys/ca.pem").read_bytes()

@@ -262,3 +262,16 @@ def test_only_a_board_without_later_rules_may_have_the_digest_of_earlier_ones(ru
 @pytest.mark.parametrize("name", ["paper", "hysteresis", "hardware"])
 def test_released_scenarios_require_no_declaration(name):
     assert required_features(load(name)) == 0
+
+
+@pytest.mark.parametrize(
+    ("robot_digest", "reason"), [("aa", None), ("bb", "deploy again"), ("", "the same file")]
+)
+def test_a_deployed_board_needs_only_the_robot_digest(robot_digest, reason):
+    adjacency = enrolment().adjacency
+    plant = Enrolment(
+        rig="robot", joints=JOINTS, adjacency=adjacency, digest=OTHER, robot_digest="aa"
+    )
+    reply = decode_reply(encode_enrolment(plant.decide(request(KNEE), robot_digest=robot_digest)))
+    assert (reply.verdict == EnrolmentVerdict.ACCEPTED) == (reason is None)
+    assert (reason or "") in reply.reason
