@@ -34,10 +34,19 @@ class ModuleOffers:
             return str(error)
         if expected not in (None, module):
             assert expected is not None
-            fix = "use that file" if plant.sockets.is_empty(board) else f"unplug {joint} first"
+            fix = "use that file with --module"
+            if not plant.sockets.is_empty(board):
+                fix += f", or unplug {joint} first"
             return f"{joint} expects module {expected.name} with other parameters; {fix}"
         self._offers[board] = offer
         return None
+
+    def differs(self, board: int) -> bool:
+        """Return whether a socket's latest board has announced another module than the attached."""
+        offer = self._offers.get(board)
+        return offer is not None and offer.module != encode_module(
+            self._plant.sockets.modules[board]
+        )
 
     def prepare(self, board: int) -> bool:
         """Attach a board's module if its socket is empty; return whether it can be admitted."""

@@ -85,7 +85,8 @@ def update(role: str) -> int:
     except OSError as error:
         problem = f"cannot build the C extensions: {error}"
     if problem:
-        print(f"note: this {role} runs in Python, which is slower; {problem}", file=sys.stderr)
+        effect = "which is slower and ignores edits of the C files"
+        print(f"note: this {role} runs in Python, {effect}; {problem}", file=sys.stderr)
     return 0
 
 
