@@ -11,6 +11,7 @@ from module_agent.mcu.cores import (
     CORE_FLAGS,
     ELF_MAGIC,
     BuildResourceError,
+    CoreName,
     McuError,
     require_extra,
 )
@@ -63,14 +64,29 @@ def firmware_file(config: BoardConfig) -> Path:
         return cached_step_build(path, spec.sha256, config.mcu.core, spec.build)
 
 
-def find_firmware(folder: Path, spec: StepSpec) -> Path | None:
-    """Return the source or ELF file in or below `folder` that has the hash of `spec`."""
+def find_firmware(folder: Path, spec: StepSpec, core: CoreName | None = None) -> Path | None:
+    """Return the source or ELF file in or below `folder` that has the hash of `spec`.
+
+    A file that includes all other sources of its folder has the folder's hash. Either may have
+    been the source of the run, so a build for `core` decides.
+    """
+    found = next(_with_hash(_paths_below(folder), spec), None)
+    if found is None or not found.is_dir() or len(read_sources(found, spec.build).units) == 1:
+        return found
+    if file := next(_with_hash(filter(Path.is_file, sorted(found.iterdir())), spec), None):
+        try:
+            cached_step_build(found.absolute(), spec.sha256, core, spec.build)
+        except McuError:
+            return file
+    return found
+
+
+def _with_hash(paths: Iterator[Path], spec: StepSpec) -> Iterator[Path]:
     has_hash = _is_elf_with if spec.kind == "elf" else _is_source_with
-    for path in _paths_below(folder):
+    for path in paths:
         with suppress(McuError, OSError):
             if has_hash(path, spec):
-                return path
-    return None
+                yield path
 
 
 def _paths_below(root: Path) -> Iterator[Path]:

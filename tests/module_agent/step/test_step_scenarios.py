@@ -81,3 +81,18 @@ def test_commands_that_assume_the_built_in_firmware_make_no_claim(project):
     assert scenario_tables(scenario)["board"][0]["source"] == str(project / "board.c")
     with pytest.raises(FailedError, match="step board"):
         parts(scenario, {})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_included", [True, False])
+def test_a_file_and_its_folder_with_one_hash_are_told_apart(tmp_path, is_included):
+    step = "void decmesh_step(const decmesh_config *c, const decmesh_inputs *i, decmesh_outputs *o)"
+    (tmp_path / "common.c").write_text(
+        f'#include "decmesh.h"\n{step} {{ (void)c, (void)i, (void)o; }}'
+    )
+    (tmp_path / "joint.c").write_text(f'int x;\n#if {is_included:d}\n#include "common.c"\n#endif\n')
+    source = tmp_path / "joint.c" if is_included else tmp_path
+    assert (
+        find_firmware(tmp_path, load("paper", [f"board.*.source={source}"]).boards[0].step)
+        == source
+    )
