@@ -67,20 +67,36 @@ def unchecked_fault_notes(
         yield f"the program of {joint} must inject link faults itself, and {reason}"
 
 
-def duplicate_notes(
+def hidden_fault_notes(
     scenario: Scenario, events: Iterable[tuple[int, Event]] | None = None
 ) -> Iterator[str]:
-    """Yield a note if both copies of a frame arrive together, so that a custom rule sees one.
+    """Yield a note on duplicates or reordering that custom code cannot observe without jitter.
 
     `events` are as in `unchecked_fault_notes`.
     """
-    if scenario.election.rule is None or not scenario.election.enabled:
+    has_rule = scenario.election.rule is not None and scenario.election.enabled
+    if not (has_rule or scenario.has_step_boards):
         return
     commands = _link_commands(scenario, events)
     states = (_link_states(scenario, commands, *pair) for pair in all_pairs(scenario.adjacency))
-    duplicating = (link for links in states for link in links if link.duplicate)
-    if any(not (link.jitter_ticks or link.reorder) for link in duplicating):
+    steady = {link for links in states for link in links if not link.jitter_ticks}
+    if has_rule and any(link.duplicate and not link.reorder for link in steady):
         yield HIDDEN_DUPLICATES
+    if any(link.reorder for link in steady) and _user_sets_reorder(scenario, commands):
+        yield (
+            "reorder alone delays a frame by one tick, and custom code still gets it before the"
+            " frames of later ticks; for frames that overtake, set link.jitter_ms to at least"
+            f" {2e3 * scenario.run.tick_s:.10g} (two ticks)"
+        )
+
+
+def _user_sets_reorder(scenario: Scenario, commands: Sequence[tuple[int, LinkCommand]]) -> bool:
+    """With `ready_ms`, a jitter also sets `reorder`, but always together with `jitter_ticks`."""
+    changes = [each.changes for _, each in commands if isinstance(each, LinkChange)]
+    changes += (each.changes for each in scenario.link_faults)
+    return scenario.rig.link_ready_ms is None or any(
+        each.get("reorder") and "jitter_ticks" not in each for each in changes
+    )
 
 
 def _link_commands(

@@ -52,7 +52,9 @@ class LinkFaultTable(BaseModel):
     duplicate: Probability | None = None
     """Probability that a frame is duplicated."""
     reorder: Probability | None = None
-    """Probability that a frame is delayed by one more tick and arrives after its successor."""
+    """Probability that a frame is delayed by one more tick. Custom code still gets it before its
+    successor; overtaking needs a jitter of two ticks.
+    """
     corrupt: Probability | None = None
     """Probability that a frame is corrupted."""
 
