@@ -9,7 +9,7 @@ import pytest
 
 from decmesh.sweep import user_inputs
 from decmesh.sweep.journal import JOURNAL
-from decmesh.sweep.program_files import DATA_BYTES_MAX
+from decmesh.sweep.program_files import DATA_BYTES_MAX, mentioned_files
 from decmesh.sweep.runner import INPUTS
 from decmesh.tabular.junit import write_cases
 from protocol.process.cache_folder import CACHE
@@ -116,3 +116,13 @@ def test_redirected_output_and_the_mark_of_earlier_releases_are_no_changes(tmp_p
         os.dup2(stdout, 1)
         os.close(stdout)
     assert user_inputs.changed(inputs, tmp_path) == ["result.json"]
+
+
+def test_only_the_named_files_below_the_working_folder_are_watched(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    named = {"gains.txt", "my table.csv", "dämpfung.json"}
+    (tmp_path / "config").mkdir()
+    for name in (*named, "results.csv", "ins.txt", "fopen"):
+        (tmp_path / "config" / name).touch()
+    (source := tmp_path / "law.c").write_text('fopen("config/gains.txt"); fopen("my table.csv");')
+    assert {path.name for path in mentioned_files([source], "{'f': 'dämpfung.json'}")} == named
