@@ -20,6 +20,7 @@ from pathlib import Path
 from tempfile import mkdtemp
 
 from decmesh.isolation.folder_mirror import FolderMirror, own_reads
+from decmesh.isolation.fresh_process import needs_fresh_process
 from decmesh.isolation.machine_errors import MachineError
 from decmesh.isolation.workers import print_note
 from protocol.process.cache_folder import CACHE, cache_folder, lasting_cache_folder
@@ -28,16 +29,17 @@ from protocol.process.line_process import START_FOLDER
 from protocol.process.streams import one_line
 
 EARLIER_FILES, FIRST, LATEST, UNFINISHED = "earlier-files", "first", "latest", "unfinished-"
-PLACE_NOTE, BOUND_NOTE = ".place-note", ".bound-note"
+PLACE_NOTE, PROCESS_NOTE, BOUND_NOTE = ".place-note", ".process-note", ".bound-note"
+NO_REPRODUCTION = "a copy cannot repeat the run"
 KEPT_S = 7 * 86400
 _IS_SILENCED = ContextVar("is_silenced", default=False)
 
 
 @contextmanager
-def in_real_folders(folders: Iterable[Path]) -> Iterator[None]:
+def in_real_folders(folders: Iterable[Path], cause: str = NO_REPRODUCTION) -> Iterator[None]:
     """Keep the repeats of the block out of a scratch folder. Raises `MachineError`."""
     try:
-        mirror = _copied(folders)
+        mirror = _copied(folders, cause)
     except OSError as error:
         line = f"cannot copy your files before a repeat: {error}; set {CACHE} to a writable folder"
         raise MachineError(ExitCode.NO_OUTPUT, one_line(line)) from error
@@ -64,7 +66,7 @@ def notes_printed_afterwards() -> Iterator[None]:
                 print_note(line)
 
 
-def _copied(folders: Iterable[Path]) -> FolderMirror:
+def _copied(folders: Iterable[Path], cause: str) -> FolderMirror:
     """Copy the folders, and print the notes at once, because this process may be killed."""
     place = _place_in(cache_folder())
     _remove_expired(place.parent)
@@ -73,9 +75,12 @@ def _copied(folders: Iterable[Path]) -> FolderMirror:
     for folder in folders:
         with suppress(FileNotFoundError):  # A working folder that was removed has no files.
             mirror.add(folder)
+    note, where = PLACE_NOTE, "its real folder"
+    if needs_fresh_process():
+        note, where = PROCESS_NOTE, f"{where} and this process, where it may change your variables"
     _print_once(
-        place / PLACE_NOTE,
-        "note: custom code runs again in its real folder, because a copy cannot repeat the run;"
+        place / note,
+        f"note: custom code runs again in {where}, because {one_line(cause)};"
         f" if it overwrites a log, the earlier version is in {place}",
     )
     if names := mirror.unprotected_names():
@@ -107,7 +112,7 @@ def _print_once(file: Path, line: str) -> None:
 
 def _stored_notes() -> Iterator[str]:
     if cache := lasting_cache_folder():
-        for name in (PLACE_NOTE, BOUND_NOTE):
+        for name in (PLACE_NOTE, PROCESS_NOTE, BOUND_NOTE):
             with suppress(OSError):
                 yield os.fsdecode((_place_in(cache) / name).read_bytes())
 

@@ -4,8 +4,11 @@ import csv
 import json
 import logging
 import math
+import multiprocessing
 import random
+import shutil
 import time
+from contextlib import suppress
 from pathlib import Path
 
 import numpy as np
@@ -111,6 +114,43 @@ class ParentLog(Log):
         folder = Path("../logs")
         folder.mkdir(exist_ok=True)
         return folder / "hip.csv"
+
+
+class RotatedLog(Log):
+    """Keeps the logs of its previous run in a second folder."""
+
+    home = Path()
+
+    def log_path(self):
+        shutil.rmtree(self.home / "old", ignore_errors=True)
+        (self.home / "logs").rename(self.home / "old")
+        (self.home / "logs").mkdir()
+        return self.home / "logs/hip.csv"
+
+
+class RotatedLogBesideCode(RotatedLog):
+    home = Path(__file__).parent
+
+
+def write_log(receiver, sender):
+    sender.close()
+    with Path("hip.csv").open("w") as log, suppress(EOFError):
+        while True:
+            print(receiver.recv(), file=log)
+
+
+class ChildLog(Upright):
+    """Sends its ticks to a process that saves them when the pipe closes."""
+
+    sender = None
+
+    def torque_nm(self, seen):
+        if self.sender is None:
+            receiver, self.sender = multiprocessing.Pipe(duplex=False)
+            context = multiprocessing.get_context("fork")
+            context.Process(target=write_log, args=(receiver, self.sender)).start()
+        self.sender.send(seen.tick)
+        return super().torque_nm(seen)
 
 
 class AppendedLog(Upright):
