@@ -87,7 +87,6 @@ def verdict_line(
         )
     if any(row[EVIDENCE]["lacks_follow_up"] for row in undecided):
         # --strict would also fail the warnings that a test accepts, such as elections under loss.
-        advice = "--require fell==0 follows faults beyond the end of each run, and is a gate"
-        return f"{line}; {advice}"
+        return f"{line}. To test whether these runs fall, add --require fell==0"
     needs_hint = worst(counts) is not Status.PASS and not is_gate
-    return f"{line}; add --strict to make this a gate" if needs_hint else line
+    return f"{line}. For an exit code that reports this, add --strict" if needs_hint else line

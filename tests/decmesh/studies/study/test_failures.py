@@ -162,6 +162,7 @@ def test_failed_elections_raise_the_time_to_leader_and_reduce_the_coverage() -> 
     text = rendered([{**cut, "x": 1}], "leader_max_ms", "latency_p99_ms")
     assert "≥200" in text
     assert "1 of 3 elections" in text
+    assert "3 of 3" not in rendered([{**healthy, "x": 1}], "latency_p99_ms")
 
 
 @pytest.mark.parametrize("fault", FAULTS)
