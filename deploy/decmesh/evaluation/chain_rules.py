@@ -60,7 +60,7 @@ class ChainFailure(NamedTuple):
 
     def hint(self, repeat: Repeat | None = repeat_here) -> str | None:
         """Return the line that names version 4, if any. Custom code is never executed again."""
-        scenario, before = self.scenario, _failures(self.kinds)
+        scenario, before = self.scenario, _failures(self.kinds) - self.allow
         if not (before and is_earlier_chain(scenario) and _has_unplug_or_late_frames(scenario)):
             return None
         is_quick = scenario.run.ticks <= REPEATED_TICKS_MAX

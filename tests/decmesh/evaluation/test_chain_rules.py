@@ -55,3 +55,9 @@ def test_a_refuted_claim_gets_the_hint(tmp_path):
 def test_without_a_repeat_the_hint_is_marked_as_untested(name, settings, kind, is_named):
     hint = ChainFailure(load(name, ["link.delay_ms=5", *settings]), [kind], frozenset()).hint(None)
     assert (hint is not None) == ("no repeat" in str(hint)) == is_named
+
+
+def test_an_allowed_warning_is_nothing_to_cure():
+    robot = load("chain", ["link.delay_ms=5"])
+    assert ChainFailure(robot, ["chatter"], frozenset()).hint(None)
+    assert ChainFailure(robot, ["chatter"], frozenset(["chatter"])).hint(None) is None
