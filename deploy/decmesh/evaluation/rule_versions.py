@@ -40,6 +40,8 @@ class StoredRun(NamedTuple):
     """Whether a board's code may have failed in the run or its follow-up."""
     follow_up_differs: bool = False
     """Whether custom code is known to have given other outputs in the follow-up."""
+    is_undecided: bool = False
+    """Whether its follow-up may have decided nothing."""
 
 
 class Change(NamedTuple):
@@ -82,6 +84,11 @@ def _may_end_leaderless(run: StoredRun) -> bool:
     )
 
 
+def _may_have_failed_to_repeat(run: StoredRun) -> bool:
+    is_suspect = run.blames_code or run.follow_up_differs or run.is_undecided
+    return bool(run.scenario.rig.sources) and run.is_followed and is_suspect
+
+
 CHANGES = (
     Change(13, "the recovery of custom elections", lambda run: run.scenario.has_custom_election),
     Change(13, "the excuses of built-in elections", lambda run: run.blames_elections),
@@ -93,6 +100,7 @@ CHANGES = (
     Change(13, "an end without a leader", _may_end_leaderless),
     Change(13, "estimates that change together", lambda run: run.scenario.has_custom_election),
     Change(13, "arrays as torques and signals", lambda run: run.blames_code),
+    Change(14, "rotated folders and start methods in a repeat", _may_have_failed_to_repeat),
 )
 
 

@@ -72,3 +72,13 @@ def test_only_affected_entries_without_a_version_are_repeated(
         del entry[RULES]
         entry[COLLAPSE_CHECKED] = True
         assert is_reused(experiment, case, entry) == expected
+
+
+@pytest.mark.parametrize(("name", "is_kept"), [("paper", True), ("computed-torque", False)])
+def test_custom_code_that_version_13_could_not_follow_up_is_repeated(name, is_kept):
+    task = StudyTask(0, load(name, ["run.duration_s=0.1"]), further=False)
+    entry = SCENARIO_RUNS.task(task) | {RULES: 13}
+    entry["evidence"]["late_plugs"] = []
+    assert is_reused(SCENARIO_RUNS, task, entry)
+    entry["evidence"]["reasons"] = [[Category.UNTESTED.value, "late-fault"]]
+    assert is_reused(SCENARIO_RUNS, task, entry) == is_kept

@@ -48,6 +48,7 @@ def stored_row(task: StudyTask, entry: Entry) -> Row:
     run = StoredRun(
         task.scenario,
         is_followed="late_plugs" in evidence,
+        is_undecided=Category.UNTESTED in categories,
         blames_elections=Category.FAULTY_ELECTIONS in categories or fails_later,
         leaderless_s_max=(entry.get(LONGEST_WAIT) or 0.0) / 1e3,
         blames_code=Category.LATER_FAILURE in categories
