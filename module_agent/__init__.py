@@ -2,6 +2,9 @@
 
 A board uses scalar arithmetic only. Clocks and network I/O are confined to `process`.
 Its only inputs are its configuration, its own sensors and its neighbours' frames.
+
+Read `firmware/board.py` first, which runs one tick. `firmware/election/max_consensus.py` has the
+election, and `process/lockstep.py` connects a board to Zenoh.
 """
 
 import sys

@@ -2,6 +2,9 @@
 
 The plant advances the tick and is the only process that has the whole body's state. The simulation
 step uses neither BLAS nor threads, so trajectories are bit-identical between runs.
+
+Read `session/plant.py` first, which opens and closes a tick. `session/lockstep.py` collects the
+boards' torques, and `process/lockstep_loop.py` runs it over Zenoh.
 """
 
 import sys
