@@ -28,8 +28,6 @@ from protocol.robot.failsafe import (
 )
 from protocol.robot.states import FAIL_OPERATIONAL, ON_WIRE, State
 
-SHOWN_MAX = 8
-NORMAL_STATES = ("syncing", "running")
 ALERTING_STATES = (*FAIL_OPERATIONAL, State.RECKONING, State.SAFE)
 """The end of each of these states alerts a board."""
 RULES_ADVICE = (
@@ -124,27 +122,6 @@ def fallback_lines(failsafe: FailsafeSummary) -> Iterator[str]:
         yield RULES_ADVICE
 
 
-def state_lines(failsafe: FailsafeSummary) -> Iterator[str]:
-    """In fail-operational mode, describe the degraded times of at most `SHOWN_MAX` boards."""
-    if failsafe.mode == "basic":
-        return
-    lines = [
-        f"{joint}: {text}"
-        for joint, times_s in failsafe.state_times_s.items()
-        if (text := _degraded_text(times_s))
-    ]
-    yield from lines[:SHOWN_MAX]
-    if len(lines) > SHOWN_MAX:
-        yield f"{len(lines) - SHOWN_MAX} more; see summary.json"
-
-
 def failsafe_of(summary: dict[str, Any]) -> FailsafeSummary:
     """Return the `failsafe` of a summary. Earlier releases wrote none."""
     return FailsafeSummary(**summary.get("failsafe") or FailsafeSummary("basic", [], {})._asdict())
-
-
-def _degraded_text(times_s: dict[str, float]) -> str:
-    longest_first = sorted(times_s.items(), key=lambda entry: -entry[1])
-    return ", ".join(
-        f"{state} {time_s:.3f} s" for state, time_s in longest_first if state not in NORMAL_STATES
-    )

@@ -164,8 +164,10 @@ class Opening:
     requirements: Sequence[RequirementResult] = ()
     faults: str = ""
     """The faults and disturbances of the run; empty if it had none."""
+    plugs: str = ""
+    """The boards and modules that were plugged in; empty if none was."""
     degraded: str = ""
-    """In fail-operational mode, each board's time in the degraded states."""
+    """In fail-operational mode, the boards' times in the degraded states."""
     notes: Sequence[str] = ()
     two_legs: bool = False
     """Whether the headlines form one row per leg."""

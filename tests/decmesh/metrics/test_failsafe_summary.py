@@ -12,12 +12,12 @@ from decmesh.metrics.failsafe import (
     failsafe_of,
     failsafe_summary,
     fallback_lines,
-    state_lines,
 )
 from decmesh.metrics.injected.event_timeline import SpanKind
 from decmesh.metrics.posture.foot_margin import cop_m
 from decmesh.metrics.posture.lost_posture import Activity, SampledJoints
 from decmesh.recording.mcap.viewers import BOARD_COLOURS
+from decmesh.text.degraded import degraded_lines
 from protocol.robot.events import BasicBoard
 from protocol.robot.failsafe import FailsafeSettings
 from protocol.robot.states import DRIVING, FAIL_OPERATIONAL, State
@@ -49,9 +49,9 @@ def test_the_summary_has_the_time_in_each_state():
         "knee": {"running": 0.5, "reckoning": 0.35, "predicting": 0.15},
         "hip": {"running": 0.4, "isolated": 0.5},
     }
-    assert list(state_lines(failsafe)) == [
-        "knee: reckoning 0.350 s, predicting 0.150 s",
+    assert degraded_lines(failsafe) == [
         "hip: isolated 0.500 s",
+        "knee: reckoning 0.350 s, predicting 0.150 s",
     ]
 
 
