@@ -18,6 +18,7 @@ from decmesh.metrics.injected.faults import (
     sensor_faults,
 )
 from decmesh.metrics.injected.history import fault_history
+from decmesh.metrics.injected.merged_faults import merged_faults
 from decmesh.recording.time_range import EXCERPT
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.messages.link_notes import link_notes, trace_advice
@@ -90,8 +91,9 @@ class EventEntry(NamedTuple):
 def timeline(trajectory: Trajectory) -> list[Span]:
     """Return the spans within the time range, by lane: links, boards, partitions, stimuli."""
     start, end = trajectory.start_tick, trajectory.end_tick
+    links = merged_faults(trajectory, network_faults(trajectory), same_end=True)
     spans = [
-        *map(_span, network_faults(trajectory)),
+        *(_span(fault) for fault, _ in links),
         *_board_spans(trajectory),
         *map(_span, sensor_faults(trajectory)),
         *map(_span, motor_faults(trajectory)),

@@ -32,6 +32,11 @@ def test_a_constant_loss_is_named():
     assert warning(**{"link.loss": 0.2}).endswith("caused by all links: loss 0.2")
 
 
+def test_bursts_are_named_with_their_mean_loss():
+    message = warning(**{"link.burst_start": 0.02, "link.burst_end": 0.06})
+    assert message.endswith("caused by all links: bursts, mean loss 0.25")
+
+
 def test_a_cut_takes_its_elections_from_the_loss():
     message = warning(**{"link.loss": 0.01}, event=[event(0.25, "cut", 0.3, link="knee-hip")])
     assert "caused by knee-hip cut (0.25 s to 0.55 s)" in message
