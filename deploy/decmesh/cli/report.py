@@ -122,7 +122,9 @@ def _composed(
         reported_runs = read_runs(runs, selected)
         with spinner("analysing ..."):
             page, pictures = compose(reported_runs, epoch)
-        pictures.draw()  # Forks, so the spinner's thread must have ended.
+        # Drawing forks, so neither the spinner nor the bar may have a thread.
+        with progress("drawing", len(pictures.images), "left", threaded=False) as advance:
+            pictures.draw(advance)
     return reported_runs, page, pictures
 
 

@@ -4,6 +4,7 @@ Drawing takes most of a report's time, so it is divided among the cores. A pictu
 regardless of which worker draws it.
 """
 
+import os
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
@@ -50,10 +51,22 @@ class Pictures:
         ]
         return [Figure(images=images, **texts)] if images else []
 
-    def draw(self) -> None:
-        """Draw all registered pictures in the common figure style."""
+    def draw(self, advance: Callable[[float], None] = lambda _pictures: None) -> None:
+        """Draw all registered pictures in the common style. `advance` gets the progress made."""
+        parent, reported = os.getpid(), 0
+
+        def render(number: int) -> tuple[bytes, ...]:
+            nonlocal reported
+            encoded = self._render(number)
+            # Pictures are taken in order, so the number also counts the work of the forks.
+            if os.getpid() == parent and number >= reported:
+                advance(number + 1 - reported)
+                reported = number + 1
+            return encoded
+
         with style.context(["default", STYLE]):
-            rendered = map_in_forks(self._render, len(self.images), usable_cores())
+            rendered = map_in_forks(render, len(self.images), usable_cores())
+        advance(len(self.images) - reported)
         for image, (svg, png) in zip(self.images, rendered, strict=True):
             image.svg, image.png = svg, png
 

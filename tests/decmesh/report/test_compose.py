@@ -273,7 +273,7 @@ def test_command_writes_a_comparison_into_a_new_folder(
 ) -> None:
     """The pictures of a comparison are drawn in `test_browser.py` and `test_user_text.py`."""
     monkeypatch.chdir(folder.parent)
-    monkeypatch.setattr(Pictures, "draw", lambda _pictures: None)
+    monkeypatch.setattr(Pictures, "draw", lambda _pictures, _advance: None)
     result = invoke("report", folder, folder)
     assert result.exit_code == ExitCode.OK, result.stderr
     page = folder.parent / result.stdout.splitlines()[0]

@@ -89,7 +89,7 @@ def test_the_command_prints_the_table_on_standard_error_and_keeps_text_literal(
     tmp_path, monkeypatch
 ):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(Pictures, "draw", lambda _pictures: None)
+    monkeypatch.setattr(Pictures, "draw", lambda _pictures, _advance: None)
     for folder, text in (("a", "plain"), ("[red]<b>", "[bold]<i>x</i>\x1b[31m")):
         decmesh.run("paper", set={"run.duration_s": 0.05, "description": text}).save(folder)
     result = invoke("report", "a", "[red]<b>", "--out", "both", "--json")
