@@ -1,5 +1,6 @@
 """Faults on the first screen of a report and in its motion plot."""
 
+import re
 from dataclasses import replace
 
 import numpy as np
@@ -63,3 +64,13 @@ def test_an_empty_socket_has_no_angle_curve(events, first_s):
     )
     drawn_s = times_s[np.isfinite(angles_deg)]
     assert drawn_s.min(initial=np.inf) == pytest.approx(first_s, abs=0.004)
+
+
+@pytest.mark.parametrize(
+    ("events", "rows"), [("", ["hip → neck (free socket)"]), (PLUG, ["hip → neck", "neck → hip"])]
+)
+def test_a_free_socket_is_one_labelled_row_among_the_links(events, rows):
+    trajectory = run("add-module", "run.duration_s=1", f"event=[{events}]")
+    page, _ = compose([analyse_recording(recording(trajectory), "socket")])
+    pattern = r'>([^<]*neck[^<]*)</td><td class="n" data-of="sent"'
+    assert re.findall(pattern, page.html()) == rows

@@ -103,11 +103,14 @@ def _unlisted(run: ReportedRun) -> list[LinkCounts]:
 def _link_rows(run: ReportedRun) -> dict[str, LinkCounts]:
     """Return the counts of the listed links by name, followed by the sum of the others."""
     listed = listed_links(run.analysis.link_counts, two_legs=run.two_legs)
-    rows = {run.link_name(link.sender, link.receiver): link for link in listed}
     others = _unlisted(run)
-    if len(others) == 1:
-        rows[run.link_name(others[0].sender, others[0].receiver)] = others[0]
-    elif others:
+    free = run.scenario.sockets - {link.sender for link in run.analysis.link_counts if link.sent}
+    rows = {
+        run.link_name(link.sender, link.receiver) + " (free socket)" * (link.receiver in free): link
+        for link in (listed + others if len(others) == 1 else listed)
+        if link.sender not in free
+    }
+    if len(others) > 1:
         rows[f"{'other' if listed else 'all'} links ({len(others)})"] = others[0]._replace(
             sent=sum(link.sent for link in others),
             deliveries={
