@@ -1,19 +1,14 @@
 """Terminal output for the status of a running robot: boards, links, deadlines and faults."""
 
-from collections import Counter
 from collections.abc import Iterator
 from math import degrees
 from typing import TYPE_CHECKING
 
 from rich.table import Table
 
-from protocol.counts import counted
-from protocol.robot.event_text import (
-    SHIFT_UNITS,
-    describe_link_faults,
-    describe_shift,
-    is_partitioned,
-)
+from decmesh.launch.status_counters import counters_by_board, merged_counters
+from decmesh.launch.status_links import link_lines
+from protocol.robot.event_text import SHIFT_UNITS, describe_shift, is_partitioned
 from protocol.robot.sensors import SHIFTS
 from protocol.robot.states import FaultCode
 from protocol.wire.floods import FrameFlood
@@ -22,36 +17,14 @@ from protocol.wire.frames import Reason
 if TYPE_CHECKING:
     from protocol.wire.status import BoardStatus, DeadlineStatus, RobotStatus, SensorFaultStatus
 
-
-COUNTER_TEXTS = {
-    "held_ticks": "held a missing sample for {} tick{}",
-    "extrapolated_ticks": "extrapolated for {} tick{}",
-    "reckoned_ticks": "reckoned for {} tick{}",
-    "incomplete_epochs": "missed a frame in {} election{}",
-    "implausible_samples": "{} implausible sensor sample{}",
-    "inconsistent_samples": "{} inconsistent sensor sample{}",
-    "stuck_samples": "{} stuck sensor sample{}",
-}
-"""The description of each counter, with places for the count and a plural ending."""
-REJECTED = "refused_"
-"""The prefix of the counters of rejected frames, which the reason follows."""
-REASON_TEXTS: dict[str, str] = {
-    Reason.SIZE: "wrong size",
-    Reason.CORRUPT: "wrong checksum",
-    Reason.VERSION: "wrong version",
-    Reason.MALFORMED: "malformed",
-    Reason.RUN: "from another run",
-    Reason.INCARNATION: "from a replaced board",
-    Reason.EPOCH: "wrong epoch",
-    Reason.TICK: "too late or too early",
-    Reason.RANGE: "value out of range",
-}
+DEADLINE_ROWS_MAX = 6
+"""With more boards, a second table would not fit a terminal of 24 lines."""
 
 
-def render_status(status: "RobotStatus", *, compact: bool = False) -> Iterator[Table | str]:
+def render_status(status: "RobotStatus", *, compact: bool = True) -> Iterator[Table | str]:
     """Yield the plant's status reply as tables and lines of text, the headline first.
 
-    The compact form merges links with equal faults, and has the counters last.
+    The compact form merges the boards' counters, and the deadlines of a large robot.
     """
     yield "; ".join(_headline(status))
     yield from status.instructions
@@ -61,19 +34,17 @@ def render_status(status: "RobotStatus", *, compact: bool = False) -> Iterator[T
     for board in status.boards:
         for line in _board_notes(board):
             yield f"{board.joint}: {line}"
-    if not compact:
-        yield from _counter_lines(status.boards)
     yield from _hardware_faults(status)
-    yield _links(status, compact=compact)
+    yield from link_lines(status)
     if support := status.support:
         tilt_deg, translation_cm = degrees(support.tilt_rad), 100.0 * support.translation_m
         yield f"support: tilt {tilt_deg:+.2f}°, translation {translation_cm:+.2f} cm"
     if status.realtime is not None:
-        yield _deadlines(status.realtime, status.tick_s)
+        is_merged = compact and len(status.realtime) > DEADLINE_ROWS_MAX
+        yield (_worst_deadlines if is_merged else _deadlines)(status.realtime, status.tick_s)
     for flood in status.floods:
         yield str(FrameFlood(flood.origin, flood.per_s, Reason(flood.reason)))
-    if compact:
-        yield from _counter_lines(status.boards)
+    yield from (merged_counters if compact else counters_by_board)(status.boards)
 
 
 def _hardware_faults(status: "RobotStatus") -> Iterator[str]:
@@ -91,54 +62,6 @@ def _sensor_state(sensor: "SensorFaultStatus") -> str:
         return f"is {'drifting' if sensor.fault == 'drift' else sensor.fault}"
     size = describe_shift(sensor.sensor, sensor.fault, sensor.amount)
     return f"is {'drifting' if sensor.fault == 'drift' else 'offset'} by {size}"
-
-
-def _links(status: "RobotStatus", *, compact: bool) -> Table:
-    table = Table("link", "faults", "", box=None)
-    rows = {
-        (link.sender, link.receiver): (
-            _link_faults(link.faults, status.tick_s),
-            ", ".join(["spare"] * link.spare + ["not received"] * link.one_way),
-        )
-        for link in status.links
-    }
-    if not compact or not rows:
-        for (sender, receiver), cells in rows.items():
-            table.add_row(f"{sender} to {receiver}", *cells)
-        return table
-    ((usual, count),) = Counter(rows.values()).most_common(1)
-    for (sender, receiver), cells in rows.items():
-        if cells == usual:
-            continue
-        if rows.get((receiver, sender)) != cells:
-            table.add_row(f"{sender} to {receiver}", *cells)
-        elif status.joints.index(sender) < status.joints.index(receiver):
-            table.add_row(f"{sender}-{receiver}", *cells)
-    table.add_row("all" if count == len(rows) else "all others", *usual)
-    return table
-
-
-def _link_faults(faults: dict[str, float], tick_s: float) -> str:
-    """List all faults, including those that a cut hides."""
-    texts = (describe_link_faults({name: value}, tick_s) for name, value in faults.items())
-    return ", ".join(texts) or "none"
-
-
-def _counter_lines(boards: "list[BoardStatus]") -> Iterator[str]:
-    """Yield a line for each board that has counted anything since its admission."""
-    for board in boards:
-        if texts := [_counter_text(name, count) for name, count in board.counters.items() if count]:
-            yield f"{board.joint}: {', '.join(texts)}"
-
-
-def _counter_text(name: str, count: int) -> str:
-    """Describe a counter, including one that only a newer plant knows."""
-    if name in COUNTER_TEXTS:
-        return COUNTER_TEXTS[name].format(f"{count:,}", "" if count == 1 else "s")
-    words = name.removeprefix(REJECTED).replace("_", " ")
-    if name.startswith(REJECTED):
-        return f"rejected {counted(count, 'frame')} ({REASON_TEXTS.get(words, words)})"
-    return f"{count:,} {words}"
 
 
 def _is_partitioned(status: "RobotStatus") -> bool:
@@ -175,17 +98,22 @@ def _boards(boards: "list[BoardStatus]") -> Table:
         torque = "-" if board.torque_nm is None else f"{board.torque_nm:.2f}"
         enabled = "yes" if board.enabled else "no"
         fault = str(board.fault.code) if board.fault else "-"
-        # A board is admitted before its first torque frame reports its state.
-        state = "enrolled" if board.state == "enrolling" else board.state
-        cells = board.joint, str(board.incarnation or "-"), state
+        cells = board.joint, str(board.incarnation or "-"), _board_state(board)
         table.add_row(*cells, enabled, torque, fault)
     return table
 
 
+def _board_state(board: "BoardStatus") -> str:
+    if board.state == "absent" and board.socket and board.module is None:
+        return "empty socket"
+    # A board is admitted before its first torque frame reports its state.
+    return "enrolled" if board.state == "enrolling" else board.state
+
+
 def _board_notes(board: "BoardStatus") -> Iterator[str]:
     """Yield a board's module and failures."""
-    if board.socket:
-        yield "empty socket" if board.module is None else f"module {board.module}"
+    if board.socket and board.module is not None:
+        yield f"module {board.module}"
     if board.stuck:
         yield f"stalled {board.stuck} times"
     if board.plug_failure:
@@ -195,6 +123,19 @@ def _board_notes(board: "BoardStatus") -> Iterator[str]:
     if board.fault:
         first, *_ = board.fault.text.splitlines()
         yield f"fault {board.fault.code} ({FaultCode(board.fault.code).label}), {first}"
+
+
+def _worst_deadlines(boards: "list[DeadlineStatus]", tick_s: float) -> str:
+    """Return the maximum of each deadline statistic, and name the board with the most misses."""
+    worst = max(boards, key=lambda board: (board.missed, board.periods))
+    missed = f"missed {worst.missed} of {worst.periods}"
+    texts = [
+        f"{missed} ({worst.joint})" if worst.missed else missed,
+        f"wake-up delay {max(board.late_ms_max for board in boards):.1f} ms",
+    ]
+    if ages := [board.torque_age_ticks for board in boards if board.torque_age_ticks is not None]:
+        texts.append(f"torque age {max(ages) * tick_s * 1e3:g} ms")
+    return f"worst timing: {', '.join(texts)}"
 
 
 def _deadlines(boards: "list[DeadlineStatus]", tick_s: float) -> Table:

@@ -53,11 +53,11 @@ def test_failed_elections_rounds_and_latency(robot):
 def test_every_counter_is_described_and_can_be_scrolled_to(robot):
     counters = {name: 101 + index for index, name in enumerate(COUNTERS)}
     robot = replace(robot, boards=[replace(board, counters=counters) for board in robot.boards])
+    robot = replace(robot, instructions=["start a board"] * 10)
     assert "scroll" in shown(robot)[-1]
     text = " ".join(shown(robot, first_line=1000))
     assert "_" not in text
-    last = text.partition("hip: ")[2].split()
-    assert all(str(count) in last for count in counters.values())
+    assert all(str(count) in text.split() for count in counters.values())
 
 
 def test_hardware_faults_have_their_size(robot):
@@ -91,4 +91,8 @@ def test_two_legs_with_faults_on_all_links_need_no_scrolling(robot):
     robot = replace(robot, boards=boards, links=links)
     lines = shown(robot, [ElectionTotals(side, 5, CONSENSUS) for side in SIDES])
     assert [line[:16] for line in lines[2:4]] == ["left leg 5 of 12", "right leg 5 of 1"]
-    assert lines[-3:] == ["left_ankle-left_knee cut", "all others loss 0.2", "press q to quit"]
+    assert lines[-3:] == [
+        "link left_ankle-left_knee: cut",
+        "all other links: loss 20 %",
+        "press q to quit",
+    ]

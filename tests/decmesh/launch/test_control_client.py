@@ -118,9 +118,8 @@ def test_ambiguous_or_unknown_robot_lists_the_choices(selector: str | None, line
 def test_status_shows_cut_links_support_and_partitions() -> None:
     link = link_status("knee", "ankle", faults={"cut": 1.0, "loss": 0.2})
     status = robot_status(links=[link])
-    *_, table = render_status(status)
-    assert not isinstance(table, str)
-    assert list(table.columns[1].cells) == ["cut, loss 0.2"]
+    *_, line = render_status(status)
+    assert line == "all links: cut, loss 20 %"
     support = SupportStatus(tilt_rad=-0.0174533, translation_m=0.02)
     *_, line = render_status(replace(status, support=support))
     assert line == "support: tilt -1.00°, translation +2.00 cm"
