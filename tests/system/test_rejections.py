@@ -194,10 +194,14 @@ def test_a_different_secret_is_named_by_board_and_client(
     rig = make_rig()
     plant = rig.plant()
     eventually(lambda: "waiting for" in output_of(plant))
-    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path / "other"))
-    knee = rig.board("knee")
-    result = decmesh("status", "--rig", rig.address)
+    with monkeypatch.context() as patch:
+        patch.setenv("XDG_RUNTIME_DIR", str(tmp_path / "other"))
+        knee = rig.board("knee")
+        result = decmesh("status", "--rig", rig.address)
     assert result.returncode == ExitCode.PEER_LOST
     assert "XDG_RUNTIME_DIR" in result.stderr
     eventually(lambda: "XDG_RUNTIME_DIR" in output_of(knee))
     eventually(lambda: "XDG_RUNTIME_DIR" in output_of(plant))
+    rig.board("hip")
+    eventually(lambda: "waiting for ankle, knee\n" in output_of(plant))
+    assert output_of(plant).count("different secret") == 1

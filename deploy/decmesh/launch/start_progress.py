@@ -46,7 +46,7 @@ class StartProgress:
         """Each board's latest report of a wait."""
         self._advanced_s = 0.0
         self._has_plant = self._is_count_logged = self._is_stall_logged = False
-        self._is_count_open = False
+        self._is_count_open = self._has_mentioned_credentials = False
 
     def holds_back(self, joint: str, line: str) -> bool:
         """Keep a board's line if it only reports a wait; return whether it does."""
@@ -101,5 +101,7 @@ class StartProgress:
         """Only an external program can lack the protocol or the launcher's credentials."""
         if joint in self._absent and joint in self._scenario.rig.commands:
             yield JSON_PROGRAM_HINT
-            if cause := likely_cause(rig_of(self._scenario).security):
+            cause = likely_cause(rig_of(self._scenario).security)
+            if cause and not self._has_mentioned_credentials:
+                self._has_mentioned_credentials = True
                 yield f"otherwise, {cause}"

@@ -63,3 +63,12 @@ def test_only_an_external_program_may_lack_the_protocol_or_the_secret():
     progress.report(10.0)
     for hint in (JSON_PROGRAM_HINT, "secret"):
         assert [hint in line for line in lines] == [False, True]
+
+
+def test_the_secret_is_mentioned_once_for_all_programs_and_stalls():
+    programs = [f'board.{joint}.command=["cat"]' for joint in ("knee", "hip")]
+    progress, lines = start(load("paper", programs), lambda _line: None)
+    for now_s, absent in ((1.0, ["knee", "hip"]), (20.0, ["hip"])):
+        progress.update(absent, [], now_s)
+        progress.report(now_s + 10.0)
+    assert ["secret" in line for line in lines] == [True, False, False]
