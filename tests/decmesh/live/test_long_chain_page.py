@@ -25,7 +25,7 @@ def test_every_board_and_link_has_its_own_place(browser, tmp_path, modules, spar
         page.wait_for(".outcome:is(.good, .warned, .bad)")
         check_fits(page, REGIONS)
         keys = page.each(".grip", "e.dataset.select")
-        assert len(keys) == 2 * modules + 1 + len(spare)
+        assert len(keys) == 2 * modules + len(spare), "the free socket has no link"
         for width in (400, 1280):
             browser.resize(width, 800)
             browser.screenshot()  # Renders a frame, and with it the resized drawing.

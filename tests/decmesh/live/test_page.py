@@ -62,11 +62,13 @@ def test_module_is_plugged_into_a_socket_and_a_stopped_run_is_repeated(browser, 
         assert page.each("[name=segment]", "e.value") == ["trunk"]
         page.click("[data-board=neck]")
         page.wait_for(".facts", "free socket")
-        assert page.count("svg.body .cable.dead") == 2
+        assert page.count("svg.body .cable.dead") == 0
+        links = page.count("svg.body .cable")
         page.click(button("plug {joint} --module"), "plug neck --module head: takes effect")
         page.step(150)
         assert page.count("svg.body .board.running") == 4
         assert page.count("svg.body .cable.dead") == 0
+        assert page.count("svg.body .cable") == links + 2
         assert page.count("[name=segment] option") == 4
 
         page.click(button("stop"))

@@ -229,7 +229,8 @@ export class Drawing {
     }
   }
 
-  drawCable({ name, ends, links, spare }, positions, offset) {
+  drawCable({ name, ends, links, spare, unused }, positions, offset) {
+    if (unused) return; // A free socket has no cable yet.
     const [from, to] = ends.map((joint) => positions.get(joint));
     const states = links.map((link) => `${link.sender} to ${link.receiver}: ${LINK_LABELS[link.status]}`);
     this.grip("links", "path", "link", name, `${spare ? "Spare link" : "Link"} ${states.join(", ")}`, { d: arc(from, to, offset) });

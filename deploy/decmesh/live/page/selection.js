@@ -24,8 +24,9 @@ function boardFacts(board) {
   ];
 }
 
-function cableFacts({ links, missing }) {
+function cableFacts({ links, missing, unused }) {
   return links.map(({ receiver, status, faults }) => {
+    if (unused) return [`To ${receiver}`, ["unused", BOARD_LABELS.socket, faults].filter(Boolean).join(", ")];
     const details = missing.length ? [`no board at ${missing.join(" or ")}`, faults] : [faults];
     const text = [LINK_LABELS[status], ...details.filter((detail) => detail && detail !== LINK_LABELS[status])];
     return [`To ${receiver}`, text.join(", ")];
@@ -33,7 +34,7 @@ function cableFacts({ links, missing }) {
 }
 
 function networkFacts({ cables }) {
-  const links = cables.flatMap((cable) => cable.links);
+  const links = cables.filter(({ unused }) => !unused).flatMap((cable) => cable.links);
   const counts = Object.entries(LINK_LABELS).map(([status, label]) => [links.filter((link) => link.status === status).length, label]);
   const summary = counts.filter(([count]) => count).map((entry) => entry.join(" "));
   return [["State", summary.join(", ") || "no links"], ["", "Click a board or a link to select it."]];

@@ -35,8 +35,9 @@ export function classify(view, { sockets, conditions, legs }) {
   for (const link of view.links) {
     const ends = [link.sender, link.receiver].sort((a, b) => order.get(a) - order.get(b));
     const missing = ends.filter((joint) => boards[order.get(joint)].state === "absent");
+    const unused = ends.some((joint) => boards[order.get(joint)].status === "socket");
     const name = ends.join("-");
-    if (!cables.has(name)) cables.set(name, { name, ends, missing, spare: link.spare, links: [] });
+    if (!cables.has(name)) cables.set(name, { name, ends, missing, unused, spare: link.spare, links: [] });
     cables.get(name).links.push({ ...link, status: missing.length ? "dead" : LINK_STATES[link.look] });
   }
   return { ...view, boards, cables: [...cables.values()] };
