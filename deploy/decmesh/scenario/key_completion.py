@@ -45,6 +45,28 @@ def setting_keys() -> tuple[str, ...]:
     return tuple(dict.fromkeys(keys))
 
 
+def is_integer_key(key: str) -> bool:
+    """Return whether a key accepts whole numbers, but no fractions. False for an unknown key."""
+    from decmesh.scenario.schema.tables import ScenarioTable  # noqa: PLC0415 - keeps start-up short
+
+    annotations: list[Any] = [ScenarioTable]
+    for name in key.split("."):
+        fields = [table.model_fields for each in annotations for table in tables_in(each)]
+        if not fields:
+            return False
+        # A name that is no field selects an entry of a list, such as a board.
+        annotations = [each[name].annotation for each in fields if name in each] or annotations
+    types = {found for each in annotations for found in _types_in(each)}
+    return int in types and float not in types
+
+
+def _types_in(annotation: Any) -> Iterator[type]:
+    """Yield the types in an annotation, including those of its literals."""
+    yield annotation if isinstance(annotation, type) else type(annotation)
+    for inner in get_args(annotation):
+        yield from _types_in(inner)
+
+
 def tables_in(annotation: Any) -> list[Any]:
     """Return the tables in a type annotation, including those inside lists and unions."""
     if isinstance(annotation, type) and hasattr(annotation, "model_fields"):

@@ -5,6 +5,7 @@
     board.hip.servo.kd_s=0.01:1:x2                  a geometric range with the factor 2
     election.period_s=0.1,0.2 election.rounds=2,4   keys that change together
     link.loss=0:0.5                                 a continuous range, for sampling
+    body.modules=2:8                                a range of small whole numbers, with the step 1
 
 Separate options are crossed, and the keys within one option change together. With sampling, each
 range is sampled, on its steps if it has any, and the lists are crossed with the samples. Every
@@ -19,9 +20,12 @@ from itertools import chain, product
 from math import isfinite, log, prod
 from typing import Literal, NamedTuple
 
+from decmesh.scenario.key_completion import is_integer_key
 from decmesh.scenario.settings import NUMBER, QUOTED, value_of, with_plain_number
 
 RUNS_MAX = 1_000_000
+DEFAULT_STEP_HIGH_MAX = 1_000
+"""An integer key has the default step 1 up to this value. Bit rates would give too many runs."""
 _RANGE = re.compile(rf"({NUMBER}):({NUMBER})(?::(x?)({NUMBER}))?")
 _BEFORE_KEY = r"\s+(?=[\w.*-]+=)"
 INTEGER_MAX = 2**63 - 1
@@ -43,12 +47,15 @@ class ValueRange(NamedTuple):
     high: float
     steps: tuple[str, ...]
     """All values, or empty for a continuous range. A geometric range is sampled logarithmically."""
+    is_integer: bool = False
+    """Whether the samples of a range without steps are rounded."""
 
     def at(self, fraction: float) -> str:
         """Return the value at a fraction of the range, as text for `--set`."""
         if self.steps:
             return self.steps[min(int(fraction * len(self.steps)), len(self.steps) - 1)]
-        return f"{self.low + fraction * (self.high - self.low):.6g}"
+        text = f"{self.low + fraction * (self.high - self.low):.6g}"
+        return str(round(float(text))) if self.is_integer else text
 
 
 class VariedKey(NamedTuple):
@@ -221,7 +228,12 @@ def _parse_key(text: str) -> VariedKey:
     match = _RANGE.fullmatch(":".join(map(plain, values.split(":", 2))))
     if match is None:
         return VariedKey(key, tuple(map(plain, filter(None, map(str.strip, _split(values, ","))))))
-    return VariedKey(key, _parse_range(text, *match.groups()))
+    parsed = _parse_range(text, *match.groups())
+    if parsed.steps or not is_integer_key(key):
+        return VariedKey(key, parsed)
+    if parsed.low.is_integer() and parsed.high <= DEFAULT_STEP_HIGH_MAX:
+        return VariedKey(key, _parse_range(text, match[1], match[2], None, "1"))
+    return VariedKey(key, parsed._replace(is_integer=True))
 
 
 def _parse_range(
