@@ -69,6 +69,13 @@ function dragSegment(robot, start) {
   });
 }
 
+/** Suggest a cut of the robot's first link. A robot without links keeps the page's own example. */
+export function showExample({ cables }) {
+  const [field, cable] = [document.getElementById("line"), cables.find(({ unused }) => !unused)];
+  const example = cable ? `cut ${cable.ends.join("-")} --for 500ms` : field.placeholder;
+  if (field.placeholder !== example) field.placeholder = example;
+}
+
 export function connectRobot(robot) {
   onSubmit(robot.find(".side"), () => robot.selection.name);
   robot.drawing.svg.addEventListener("pointerdown", (event) => {

@@ -1,7 +1,7 @@
 // The entry point. The page polls for the newest state after drawing the previous one, so it never
 // falls behind, and a hidden page sends few requests.
 
-import { connectRobot, connectToolbar } from "./commands.js";
+import { connectRobot, connectToolbar, showExample } from "./commands.js";
 import { showOutcome } from "./outcome.js";
 import { Player } from "./player.js";
 import { Robot } from "./robot.js";
@@ -78,6 +78,7 @@ async function follow(about) {
     setNotice(view.notes.join("; "));
     robot.events.prepend(news.events);
     robot.draw(view);
+    showExample(robot.view);
     robot.timeline.append(news);
     await nextFrame();
   }
