@@ -43,7 +43,8 @@ class SocketPlan:
             joint = config.joints[board]
             if board not in self.modules:
                 raise ModuleError(
-                    f"{joint} is an empty socket; plug a module in first (--module or module =)"
+                    f"{joint} is an empty socket; plug a module in first, e.g. the built-in one"
+                    ' with --module head (in an event: module = "head")'
                 )
             if isinstance(command, Swap):
                 raise ModuleError(f"{joint} is a socket; unplug its module and plug in another")

@@ -184,11 +184,12 @@ def run(
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
     _check_launch(twin=twin, by_hand=by_hand, namespaces=namespaces, clients=zenoh_config or live)
     print_run_notes(prepared._replace(scenario=resolved), pace)
-    losses = _checked_losses(resolved, cable_loss or [], namespaces=namespaces)
+    given = {"--twin": twin, "--by-hand": by_hand, "--pace": pace is not None}
+    losses = _checked_losses(resolved, cable_loss or [], given, namespaces=namespaces)
     target = gdb_target(resolved, gdb, patience=patience, by_hand=by_hand, namespaces=namespaces)
     check_emulation(resolved)
     options = _plant_options(resolved, patience, zenoh_config, pace, live=live)
-    options += _priority_options(resolved) if realtime_priority else []
+    options += _priority_options(resolved, given) if realtime_priority else []
     options += _hot_plug_options(twin=twin) if hot_plug else []
     folder = new_folder(out_folder, resolved.name)
     launch = partial(run_and_record, resolved, label=resolved.name, twin=twin, by_hand=by_hand)
@@ -237,10 +238,17 @@ def placement_of(prepared: "Prepared") -> Placement:
     return Placement(stated_port="base_port" in prepared.written.tree.get("rig", {}))
 
 
-def _priority_options(scenario: Scenario) -> list[str]:
+def _add_or_replace(option: str, given: dict[str, bool], conflicts: Sequence[str]) -> str:
+    """Advise an option, in place of the given ones that it cannot be combined with."""
+    replaced = " and ".join(flag for flag in conflicts if given[flag])
+    return f"replace {replaced} with {option}" if replaced else f"add {option}"
+
+
+def _priority_options(scenario: Scenario, given: dict[str, bool]) -> list[str]:
     """Check that realtime priority is possible; return the plant's options for it."""
     if scenario.realtime is None:
-        raise typer.BadParameter(f"{priority.FLAG} needs realtime mode; add --realtime or --rate")
+        fix = _add_or_replace("--realtime or --rate", given, conflicts=("--twin", "--pace"))
+        raise typer.BadParameter(f"{priority.FLAG} needs realtime mode; {fix}")
     priority.check_priority(in_realtime=True)
     for joint in scenario.rig.commands:
         log(f"{priority.FLAG} does not apply to {joint}, an external program; use chrt --fifo 1")
@@ -292,12 +300,13 @@ def zenoh_options(scenario: Scenario, file: Path) -> list[str]:
 
 
 def _checked_losses(
-    scenario: Scenario, settings: list[str], *, namespaces: bool
+    scenario: Scenario, settings: list[str], given: dict[str, bool], *, namespaces: bool
 ) -> list[CableLoss]:
     if settings and not namespaces:
+        fix = _add_or_replace("--namespaces", given, conflicts=("--twin", "--by-hand"))
         raise typer.BadParameter(
-            "--cable-loss needs the virtual cables of --namespaces; add that option, or use a "
-            "[[link]] table for modelled loss"
+            f"--cable-loss needs virtual cables; {fix}, or replace --cable-loss with --loss for"
+            " modelled loss"
         )
     return parse_cable_losses(Hosts(scenario), settings) if settings else []
 

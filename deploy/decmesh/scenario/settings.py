@@ -325,7 +325,7 @@ def _no_entry(list_name: str, key: str, choices: list[str]) -> str:
     if not choices:
         if list_name == "event":
             kind = key if key.isalpha() else "push"
-            add += f', or set event=[{{at_s=1, do="{kind}", ...}}]'
+            add += f""", or set 'event=[{{at_s=1, do="{kind}", ...}}]'"""
         return f"; the scenario has no {'link fault' if list_name == LINK else list_name}s; {add}"
     advice = f"choose from {choices[0]}" if _is_number(key) else hint(key, choices)
     if list_name == "event" and advice.startswith("choose"):

@@ -119,7 +119,7 @@ def test_a_description_stays_text():
 @pytest.mark.parametrize(
     ("scenario", "setting", "advice"),
     [
-        ("paper", "event.push.force_n=400", r'has no events; add .* event=\[{at_s=1, do="push"'),
+        ("paper", "event.push.force_n=400", r'has no events; add .*event=\[{at_s=1, do="push"'),
         ("paper", "event.loss.probability=1", "has no events; add"),
         ("paper", "event.*.at_s=1", "has no events; add"),
         ("paper", "socket.0.name=neck", "has no sockets; add"),

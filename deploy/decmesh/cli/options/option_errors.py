@@ -1,4 +1,4 @@
-"""Wording of the errors in an option's value, which Typer takes from pydantic without the value."""
+"""Wording of Typer's usage errors, which lack the typed value and the fix."""
 
 from typing import Any
 
@@ -18,6 +18,14 @@ PROBLEMS = {
     "less_than_equal": bound_problem("le", "{le}"),
 }
 """The problem and its fix, by pydantic's type of error."""
+SETTINGS = {
+    "--duration": "run.duration_s=2",
+    "--loss": "link.loss=0.1",
+    "--delay": "link.delay_ms=5",
+    "--link-trace": "link.trace=ping.log",
+    "--seed": "run.seed=2",
+}
+"""An example of the `--set` that each option of `decmesh run` abbreviates."""
 
 
 def usage_message(error: Any) -> str:
@@ -29,4 +37,14 @@ def usage_message(error: Any) -> str:
                 value = repr(str(issue["input"])[:SHOWN_MAX])
                 plain = f"{value} {problem.format(**issue.get('ctx', {}))}"
                 message = message.replace(issue["msg"], plain, 1)
-    return message.replace("Value error, ", "")
+    return message.replace("Value error, ", "") + _setting_hint(error)
+
+
+def _setting_hint(error: Any) -> str:
+    """Name the key for an option that the command lacks, if it has `--set`."""
+    option = getattr(error, "option_name", "")
+    if option not in SETTINGS or error.ctx is None:
+        return ""
+    flags = {flag for parameter in error.ctx.command.params for flag in parameter.opts}
+    has_only_key = "--set" in flags and option not in flags
+    return f"; use its key, e.g. --set {SETTINGS[option]}" if has_only_key else ""

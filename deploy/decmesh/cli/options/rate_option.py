@@ -52,6 +52,7 @@ def load_at_rate(source: str, overrides: Sequence[str], rate_hz: float) -> "Prep
         )
         return prepare(source, [boards, *overrides, *others], RUN)
 
+    own_error: ScenarioError | None = None
     shortest = max(math.ceil(1e3 / (RATE_HZ_MAX * tick_ms) - 1e-9), 1)
     if not 0.0 < rate_hz <= RATE_HZ_MAX:
         problem = f"a rate must be above 0 and at most {RATE_HZ_MAX:g} Hz"
@@ -64,11 +65,15 @@ def load_at_rate(source: str, overrides: Sequence[str], rate_hz: float) -> "Prep
         try:
             prepared = load_period(ticks)
         except ScenarioError as error:
+            own_error = error
             problem = str(error).splitlines()[0].partition(": ")[2].partition("; ")[0]
         else:
             _note_board_rates(overrides, rate_hz)
             return prepared
-    load_period(shortest)  # An error at the highest rate is not caused by the option.
+    try:
+        load_period(shortest)
+    except ScenarioError as error:  # No rate helps, so the remedy must suit the requested one.
+        raise own_error or error from None
     periods = range(shortest, _longest_period(load_period, shortest) + 1)
     rates = [rate_text(1e3 / (n * tick_ms)) for n in (*periods[:LISTED_MAX], periods[-1])]
     last = rates.pop()

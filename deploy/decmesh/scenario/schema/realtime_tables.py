@@ -83,7 +83,8 @@ def realtime_conflicts(
         yield (
             f"election.rounds: in realtime a round takes {round_ms:g} ms (two periods of the"
             f" slowest board), so {rounds.rounds} rounds plus the opening round exceed the period"
-            f" of {rounds.period_ms:g} ms; increase election.period_s or the loop rate"
+            f" of {rounds.period_ms:g} ms; increase election.period_s to"
+            f" {(rounds.rounds + 1) * round_ms / 1e3:.10g}, or the loop rate"
         )
 
 
