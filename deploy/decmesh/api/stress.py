@@ -143,7 +143,7 @@ def _run(
     with open_sweep(EVALUATIONS, out, scheduler, workers, name=folder_name(test)) as sweep:
         result = run_with_progress(test, sweep, deadline=deadline)
         with writing(sweep.folder):
-            write_results(result)
+            write_results(result, test.traits)
         if test.interruption is not None:
             raise test.interruption
     return result

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from itertools import groupby
 
+from decmesh.scenario.messages.remedies import LONGER_RUN
 from protocol.robot.hardware import ClockSpec
 from protocol.robot.scenario import Scenario
 
@@ -30,5 +31,5 @@ def late_overrun_notes(scenario: Scenario) -> Iterator[str]:
         yield (
             f"the overrun of {joint} at {tick * run.tick_s:.10g} s {subject} not before the end of"
             f" the run ({run.ticks * run.tick_s:.10g} s); use an earlier time in"
-            " clock.overrun_at_s, which is in seconds, or increase run.duration_s"
+            f" clock.overrun_at_s, which is in seconds, or {LONGER_RUN}"
         )

@@ -69,6 +69,11 @@ def available(*, emulated: bool = False) -> list[str]:
     return [name for name in names if emulated or name not in EMULATED | FREE_FOOT]
 
 
+def built_in_name(path: Path) -> str | None:
+    """Return the name of a built-in scenario's file; None for any other file."""
+    return path.stem if path.parent == SCENARIOS else None
+
+
 def read_scenario(source: str) -> WrittenScenario:
     """Read a scenario by name or path. Raises `ScenarioError`."""
     path, folders = find(source), list[Path]()

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterator
 
+from decmesh.scenario.messages.remedies import extends_line
 from decmesh.stability.redundancy import Redundancy
 from protocol.process.shell import set_options
 from protocol.robot.scenario import Scenario
@@ -44,7 +45,9 @@ def redundancy_warnings(scenario: Scenario, result: Redundancy | None) -> Iterat
     yield f"network.spare_links: {'; '.join(problems)}; use {shorter}{' and '.join(fixes)}"
 
 
-def bridge_lines(scenario: Scenario, result: Redundancy | None) -> Iterator[str]:
+def bridge_lines(
+    scenario: Scenario, result: Redundancy | None, built_in: str | None = None
+) -> Iterator[str]:
     """Yield the links whose loss splits the network, and the suggested spare links."""
     if result is None:
         return
@@ -60,7 +63,11 @@ def bridge_lines(scenario: Scenario, result: Redundancy | None) -> Iterator[str]
     elif scenario.spare_links:
         yield "no single cut splits the network"
     if result.suggested_links:
-        yield "  for redundancy, set this table in the scenario file:"
+        if built_in:
+            yield "  for redundancy, write this into a new scenario file:"
+            yield f"    {extends_line(built_in)}"
+        else:
+            yield "  for redundancy, set this table in the scenario file:"
         yield from pasted_lines(result.suggested_links, result.suggested_settings)
 
 

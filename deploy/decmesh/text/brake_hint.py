@@ -12,12 +12,18 @@ SETTING = "unattended.how=braked"
 NAMED_MAX = 3
 
 
-def brake_hint(joints: Sequence[str], written: WrittenScenario | None) -> list[str]:
-    """Return the lines for these joints, if any. A recording lacks the `written` tables."""
+def brake_hint(
+    joints: Sequence[str], written: WrittenScenario | None, command: str | None = None
+) -> list[str]:
+    """Return the lines for these joints, if any. A recording lacks the `written` tables.
+
+    A caller without `--set` names the `command` that takes the options.
+    """
     if not joints:
         return []
     names = ", ".join(joints) if len(joints) <= NAMED_MAX else f"{len(joints)} joints"
-    advice = f"Without a board, {names} went limp. For brakes, add"
+    action = "add" if command is None else f"use: {command}"
+    advice = f"Without a board, {names} went limp. For brakes, {action}"
     own = _with_own_table(joints, written)
     if own is None:
         return [

@@ -9,7 +9,7 @@ from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.failure import writing
 from decmesh.progress import progress
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance.searches.results import ClaimResult, Failure, StressResult
+from decmesh.tolerance.searches.results import ClaimResult, Failure, ScenarioTraits, StressResult
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.trials.trial import Trial
 from protocol.process.scenario_loader import is_resolved
@@ -57,12 +57,12 @@ def run_with_progress(
         )
 
 
-def write_results(result: StressResult) -> list[Path]:
+def write_results(result: StressResult, traits: ScenarioTraits) -> list[Path]:
     """Write the JSON file and the page, and return their paths. Raises OSError."""
     from decmesh.tolerance.views.page import stress_page  # noqa: PLC0415 - imports Matplotlib
 
     with atomic_text(result.folder / JSON) as file:
         file.write(json.dumps(result.as_json(), indent=2) + "\n")
     with atomic_text(result.folder / PAGE) as file:
-        file.write(stress_page(result).html())
+        file.write(stress_page(result, traits).html())
     return [result.folder / JSON, result.folder / PAGE]

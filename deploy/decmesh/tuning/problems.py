@@ -9,6 +9,8 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.metrics.judging.verdicts import bus_overload
+from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import Trajectory
 
 LOST_RAD = radians(5.0)
@@ -28,6 +30,8 @@ def problem_lines(run: Trajectory, reasons: Sequence[Reason]) -> Iterator[str]:
                 yield f"{message}; {_origin(run)}"
             case VerdictKind.SOLE_EXCEEDED | VerdictKind.FOOT_SLIP if run.stance is None:
                 yield f"under {run.joints[0]}, {message}"
+            case VerdictKind.BUS_OVERLOAD:  # Its warning refers to `check`, which prints this line.
+                yield bus_overload(RunMetrics(run), "use a faster bus")
             case _:
                 yield message
 

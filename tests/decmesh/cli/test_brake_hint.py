@@ -41,7 +41,7 @@ def test_run_and_explain_agree(
     (tmp_path / "robot.toml").write_text(text, "utf-8")
     assert settings_of("run", "robot.toml", "--twin", "--out", "fall") == expected
     assert settings_of("explain", "robot.toml") == expected
-    assert settings_of("explain", "fall") == (expected and [ALL, OWN])
+    assert settings_of("explain", "fall") == expected
 
 
 @pytest.mark.parametrize(

@@ -5,6 +5,7 @@ from itertools import filterfalse
 from typing import Any, NamedTuple
 
 from decmesh.metrics.judging.judgement import Status
+from decmesh.scenario.messages.remedies import NO_FILE, extends_line
 from decmesh.stability.redundancy import Suggestion, suggest_spare_links
 from decmesh.stability.redundancy_text import pasted_lines
 from decmesh.tolerance.explanation.factors import LINK_FAULTS, Factor, link_values
@@ -19,13 +20,15 @@ class SpareCables(NamedTuple):
     all_events: bool
     """False if it passed only with the events of the first cause that contains a cut."""
 
-    def sentences(self) -> Iterator[str]:
+    def sentences(self, built_in: str | None) -> Iterator[str]:
         """Yield the lines for a terminal."""
         _, links, settings = self.suggestion
         cables = "a spare cable" if len(links) == 1 else f"{len(links)} spare cables"
         scope = "" if self.all_events else " with the cut, but not with all events"
         yield f"With {cables}, the robot passes{scope}. Set this table in the robot's file:"
         yield from pasted_lines(links, settings)
+        if built_in:
+            yield f"{NO_FILE}; start a new one with {extends_line(built_in)}"
 
     def as_json(self) -> dict[str, Any]:
         """Return the changes and the scope of the run."""

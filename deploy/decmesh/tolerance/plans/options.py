@@ -94,16 +94,19 @@ class StressOptions(NamedTuple):
             raise _invalid(f"--only {self.only!r} is not a part; choose table, loss or bursts")
         self._reject_conflicts()
 
+    def reject_rows_with_claims(self, joint: str) -> None:
+        """Raise `FailedError` if both are given, with an example for this joint of the robot."""
+        if self.rows and self.claims:
+            raise _invalid(
+                "--rows selects rows of the tolerance table; remove it, and name the parts in the"
+                f" claim, e.g. --tolerate 'unplug {joint}=200ms'"
+            )
+
     def _reject_conflicts(self) -> None:
         if self.claims and (self.combines or self.only or self.longest_s):
             raise _invalid(
                 "--tolerate tests only its claims; remove --only, --longest, --faults, --push"
                 " and --random"
-            )
-        if self.rows and self.claims:
-            raise _invalid(
-                "--rows selects rows of the tolerance table; remove it, and name the parts in the"
-                " claim, e.g. --tolerate 'unplug ankle=200ms'"
             )
         if self.rows and (self.combines or self.only not in (None, "table")):
             raise _invalid(

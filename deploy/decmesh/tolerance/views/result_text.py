@@ -12,6 +12,7 @@ from decmesh.tolerance.searches.results import (
     Failure,
     Finding,
     LossResult,
+    ScenarioTraits,
     SearchResult,
     StressResult,
     ToleranceRow,
@@ -36,6 +37,7 @@ ONE_LEG = (
     "These verdicts assume that both legs fail alike. To test faults in one leg, add"
     " --set body.legs=2, or import the robot with --legs 2."
 )
+PLANAR = "The model is planar. For a robot with legs, these verdicts assume that both fail alike."
 UNFINISHED = (
     "The test was stopped before its end. It can have missed failures and shorter outages, and"
     " its shares of failing runs are provisional."
@@ -56,6 +58,11 @@ def percent(share: float) -> str:
 def interval(low: float, high: float) -> str:
     """Format an interval of shares. It is rounded outwards, so that it keeps its confidence."""
     return f"{floor(round(1e3 * low, 6)) / 10:g} to {ceil(round(1e3 * high, 6)) / 10:g} %"
+
+
+def one_leg_note(traits: ScenarioTraits) -> str:
+    """State the assumption of a planar test, and its remedy if the scenario accepts it."""
+    return ONE_LEG if traits.accepts_two_legs else PLANAR
 
 
 def row_name(row: ToleranceRow) -> str:
