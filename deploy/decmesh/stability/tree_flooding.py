@@ -115,7 +115,7 @@ def _either(first: Floats, second: Floats) -> Floats:
 
 
 def _branch(waiting: Floats, beyond: Floats) -> Floats:
-    last = min(np.count_nonzero(waiting), len(waiting) - 1)
+    last = min(int(np.count_nonzero(waiting)), len(waiting) - 1)
     crosses = np.append(0.0, waiting[:last] - waiting[1 : last + 1])
     failed: Floats = waiting + np.convolve(crosses, beyond)[: len(waiting)]
     failed[failed < NEGLIGIBLE] = 0.0

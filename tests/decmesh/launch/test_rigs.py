@@ -213,6 +213,7 @@ def test_unusable_rig_folder_is_reported_in_one_line(
 ) -> None:
     (tmp_path / "file").touch()
     monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path / runtime_dir))
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "file"))  # The fallback fails too.
     for use in (rigs.running, rigs.claim(scenario, tmp_path).__enter__):
         with pytest.raises(FailedError, match="; set XDG_RUNTIME_DIR to a folder") as failed:
             use()
