@@ -294,8 +294,8 @@ def test_write_error_names_the_option_of_the_command(command: str, tmp_path: Pat
 def test_keys_asks_only_for_the_settings_that_are_missing(tmp_path):
     mtls = ["keys", "paper", "--set", "rig.security=mtls", "--set", "rig.keys=own"]
     assert "[rig]" not in decmesh(*mtls, "--to", "own", cwd=tmp_path).stdout
-    hint = decmesh(*mtls, "--to", 'a"b', cwd=tmp_path).stdout.splitlines()[-1]
-    assert tomllib.loads(hint.partition(": ")[2]) == {"keys": 'a"b'}
+    hint = decmesh(*mtls, "--to", 'a"b', cwd=tmp_path).stdout.partition("[rig]")[2]
+    assert tomllib.loads(hint.partition("\n")[2]) == {"keys": 'a"b'}
 
 
 @pytest.mark.parametrize(

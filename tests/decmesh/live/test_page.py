@@ -137,11 +137,12 @@ def check_top(folder):
     with subprocess.Popen(command, stdin=slave, stdout=slave, stderr=slave, env=environment) as top:
         os.close(slave)
         output = b""
-        while not all(word in output for word in (b"paused,", b"ankle", b"knee to hip")):
+        while b"press q to quit" not in output:  # The last line of a screen.
             output += os.read(master, 1 << 16)
         os.write(master, b"q")
         assert top.wait(60.0) == 0
     os.close(master)
+    assert all(word in output for word in (b"paused,", b"ankle", b"all links: no faults"))
 
 
 def check_foxglove(page, folder):

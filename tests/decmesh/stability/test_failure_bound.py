@@ -21,7 +21,7 @@ LONG_BURSTS = ["link.burst_start=5e-6", "link.burst_end=1e-4", "link.burst_loss=
 @pytest.mark.parametrize(
     ("name", "settings", "outcome", "names_exact"),
     [
-        ("paper", ["link.loss=5e-5"], "several winners", True),
+        ("ring", ["link.loss=5e-5"], "several winners", True),
         ("paper", [RARE, "election.protocol=quorum"], "no winner", True),
         ("wireless", [RARE, "election.rounds=10"], "several winners", False),
     ],
@@ -32,6 +32,14 @@ def test_check_prints_the_bound_and_no_warning(name, settings, outcome, names_ex
     assert printed.startswith(f"{name}: valid;")
     assert outcome in line
     assert ("--exact" in line) == names_exact
+
+
+@pytest.mark.slow
+def test_an_exact_rate_replaces_the_bound():
+    """The value of an end board crosses two links, with one attempt on each."""
+    printed = decmesh("check", "paper", "--set=link.loss=5e-5").stdout
+    assert "0.010 % for the worst-placed winner" in printed
+    assert "95 % confidence" not in printed
 
 
 @pytest.mark.slow

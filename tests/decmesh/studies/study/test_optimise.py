@@ -1,5 +1,6 @@
 """Failed elections must not make a candidate look fast."""
 
+import csv
 import json
 
 import pytest
@@ -49,9 +50,13 @@ def test_a_new_and_a_resumed_search_choose_rounds_that_always_agree(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--optimise=agreed",)])
-def test_a_range_of_whole_numbers_without_a_step_gets_a_remedy_that_works(options, tmp_path):
+def test_a_range_of_whole_numbers_has_the_default_step_1(options, tmp_path):
     study = "study", "paper", "--set=run.duration_s=0.2", "--samples=5", "--workers=1", *options
-    rejected = decmesh(*study, "--vary=election.rounds=2:12", "--out", tmp_path / "continuous")
-    remedy = rejected.stderr.split()[-1]
-    assert (rejected.returncode, remedy) == (2, "election.rounds=2:12:1")
-    assert decmesh(*study, "--vary", remedy, "--out", tmp_path / "steps").returncode == 0
+    sampled = []
+    for name, values in {"default": "2:12", "stated": "2:12:1"}.items():
+        out = tmp_path / name
+        assert decmesh(*study, f"--vary=election.rounds={values}", "--out", out).returncode == 0
+        rows = csv.DictReader((out / "runs.csv").read_text().splitlines())
+        sampled.append([int(row["election.rounds"]) for row in rows])
+    assert sampled[0] == sampled[1]
+    assert len(set(sampled[0])) > 1
