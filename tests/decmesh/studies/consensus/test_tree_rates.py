@@ -109,7 +109,14 @@ def test_the_default_table_fits_80_columns():
 
 
 @pytest.mark.parametrize("exact", [False, True])
-def test_bursts_on_many_boards_point_to_check(exact):
+@pytest.mark.parametrize("times", [{"burst_ms": 5}, {"burst_ms": 20, "tick_ms": 4}])
+def test_bursts_on_many_boards_point_to_check(exact, times):
     settings = "'body.modules': 8, 'link.burst_start': 0.05, 'link.burst_end': 0.2"
     with pytest.raises(decmesh.FailedError, match=f"at most 6.*decmesh check.*{settings}"):
-        decmesh.measure_consensus(boards=8, loss=0.2, burst_ms=5, exact=exact)
+        decmesh.measure_consensus(boards=8, loss=0.2, exact=exact, **times)
+
+
+@pytest.mark.parametrize("loss", [-1, 1, [-1, 0.1]])
+def test_no_remedy_is_computed_from_an_invalid_loss(loss):
+    with pytest.raises(decmesh.FailedError, match="is out of range"):
+        decmesh.measure_consensus(boards=8, loss=loss, burst_ms=5, exact=True)
