@@ -85,7 +85,7 @@ def test_commands_that_assume_the_built_in_firmware_make_no_claim(project):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("is_included", [True, False])
-def test_a_file_and_its_folder_with_one_hash_are_told_apart(tmp_path, is_included):
+def test_a_file_and_its_folder_with_one_hash_are_distinguished(tmp_path, is_included):
     step = "void decmesh_step(const decmesh_config *c, const decmesh_inputs *i, decmesh_outputs *o)"
     (tmp_path / "common.c").write_text(
         f'#include "decmesh.h"\n{step} {{ (void)c, (void)i, (void)o; }}'
