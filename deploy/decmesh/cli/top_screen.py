@@ -36,7 +36,7 @@ class TopScreen:
         speed = "" if status.paused else f"; {ticks_per_s:,.0f} ticks/s"
         figures = elections if isinstance(elections, str) else election_table(elections)
         for compact in (False, True):
-            headline, *rest = render_status(status, compact=compact)
+            headline, *rest = render_status(status, compact=compact, scrolls=True)
             head = self._lines([f"{headline}{speed}"])
             body = self._lines([figures, *rest])
             room = max(self._console.height - len(head) - 1, 1)

@@ -1,5 +1,6 @@
 """Terminal output for the status of a running robot: boards, links, deadlines and faults."""
 
+from collections import Counter
 from collections.abc import Iterator
 from math import degrees
 from typing import TYPE_CHECKING
@@ -17,20 +18,25 @@ from protocol.wire.frames import Reason
 if TYPE_CHECKING:
     from protocol.wire.status import BoardStatus, DeadlineStatus, RobotStatus, SensorFaultStatus
 
+BOARD_ROWS_MAX = 13
+"""Twelve modules and a socket leave room for their faults in a terminal of 24 lines."""
 DEADLINE_ROWS_MAX = 6
 """With more boards, a second table would not fit a terminal of 24 lines."""
 
 
-def render_status(status: "RobotStatus", *, compact: bool = True) -> Iterator[Table | str]:
+def render_status(
+    status: "RobotStatus", *, compact: bool = True, scrolls: bool = False
+) -> Iterator[Table | str]:
     """Yield the plant's status reply as tables and lines of text, the headline first.
 
-    The compact form merges the boards' counters, and the deadlines of a large robot.
+    The compact form merges the boards' counters, and the deadlines of a large robot. Unless
+    the screen `scrolls`, that robot's boards in the usual state also share a row.
     """
     yield "; ".join(_headline(status))
     yield from status.instructions
     if _is_partitioned(status):
         yield f"partitioned: {' | '.join(', '.join(side) for side in status.sides)}"
-    yield _boards(status.boards)
+    yield _boards(status.boards, merge=not scrolls and len(status.boards) > BOARD_ROWS_MAX)
     for board in status.boards:
         for line in _board_notes(board):
             yield f"{board.joint}: {line}"
@@ -91,16 +97,40 @@ def _headline(status: "RobotStatus") -> Iterator[str]:
         yield "paused, continue with decmesh resume or decmesh step"
 
 
-def _boards(boards: "list[BoardStatus]") -> Table:
+def _boards(boards: "list[BoardStatus]", *, merge: bool) -> Table:
+    """Tabulate the boards. One with a fault always has its own row."""
     columns = ("board", "incarnation", "state", "enabled", "torque (N m)", "fault")
     table = Table(*columns, box=None)
+    usual = _usual_boards(boards) if merge else []
     for board in boards:
-        torque = "-" if board.torque_nm is None else f"{board.torque_nm:.2f}"
-        enabled = "yes" if board.enabled else "no"
-        fault = str(board.fault.code) if board.fault else "-"
-        cells = board.joint, str(board.incarnation or "-"), _board_state(board)
-        table.add_row(*cells, enabled, torque, fault)
+        if board not in usual:
+            fault = str(board.fault.code) if board.fault else "-"
+            table.add_row(board.joint, *_state_cells(board), _torque_range([board]), fault)
+    if usual:
+        name = f"all {len(usual)}" if len(usual) == len(boards) else f"{len(usual)} others"
+        table.add_row(name, *_state_cells(usual[0]), _torque_range(usual), "-")
     return table
+
+
+def _usual_boards(boards: "list[BoardStatus]") -> "list[BoardStatus]":
+    """Return the largest group of boards that have no fault and differ only in their torque."""
+    faultless = [board for board in boards if not board.fault]
+    for cells, count in Counter(map(_state_cells, faultless)).most_common(1):
+        if count > 1:
+            return [board for board in faultless if _state_cells(board) == cells]
+    return []
+
+
+def _state_cells(board: "BoardStatus") -> tuple[str, str, str]:
+    return str(board.incarnation or "-"), _board_state(board), "yes" if board.enabled else "no"
+
+
+def _torque_range(boards: "list[BoardStatus]") -> str:
+    torques_nm = [board.torque_nm for board in boards if board.torque_nm is not None]
+    if not torques_nm:
+        return "-"
+    low, high = f"{min(torques_nm):.2f}", f"{max(torques_nm):.2f}"
+    return low if low == high else f"{low} to {high}"
 
 
 def _board_state(board: "BoardStatus") -> str:

@@ -5,11 +5,10 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from protocol.robot.event_text import describe_link_faults
+from protocol.robot.events import IN_TICKS
 
 if TYPE_CHECKING:
     from protocol.wire.status import LinkStatus, RobotStatus
-
-IN_PER_CENT = ("loss", "burst_start", "burst_end", "burst_loss", "duplicate", "reorder", "corrupt")
 
 
 def link_lines(status: "RobotStatus") -> Iterator[str]:
@@ -57,6 +56,6 @@ def _state(link: "LinkStatus", tick_s: float) -> str:
 
 
 def _fault(name: str, value: float, tick_s: float) -> str:
-    if name in IN_PER_CENT:
-        return f"{name.replace('_', ' ')} {100.0 * value:.9g} %"
-    return describe_link_faults({name: value}, tick_s)
+    if name == "cut" or name in IN_TICKS:
+        return describe_link_faults({name: value}, tick_s)
+    return f"{name.replace('_', ' ')} {100.0 * value:.9g} %"

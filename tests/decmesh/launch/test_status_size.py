@@ -2,6 +2,7 @@
 
 import io
 from itertools import pairwise
+from types import SimpleNamespace
 
 import pytest
 from rich.console import Console
@@ -30,6 +31,26 @@ def chain(modules, usual, faults, **changes):
     return robot_status(boards=boards, links=links, **changes)
 
 
+def printed(robot, **options):
+    console = Console(file=io.StringIO(), width=80)
+    for part in render_status(robot, **options):
+        console.print(part)
+    return [" ".join(line.split()) for line in console.file.getvalue().splitlines()]
+
+
+def test_the_usual_boards_of_a_long_chain_share_a_row():
+    robot = chain(30, LOSS, {})
+    fault = SimpleNamespace(code=1, text="failed")
+    changes = {2: {"enabled": True}, 5: {"incarnation": 2}, 9: {"fault": fault}}
+    for n in range(1, 31):
+        usual = {"incarnation": 1, "state": "running", "enabled": False, "torque_nm": float(n)}
+        robot.boards[n - 1] = board_status(f"j{n}", **usual | changes.get(n, {}))
+    rows = printed(robot)[2:7]
+    assert [row.split()[0] for row in rows[:4]] == ["j2", "j5", "j9", "top"]
+    assert rows[4] == "27 others 1 running no 1.00 to 30.00 -"
+    assert len(printed(robot, scrolls=True)) == len(printed(robot)) + 26
+
+
 def test_twelve_modules_with_faults_fit_between_two_prompts():
     robot = chain(12, LOSS, {"j4-j5": CUT})
     robot.sides[:] = robot.joints[:4], robot.joints[4:12]
@@ -37,10 +58,7 @@ def test_twelve_modules_with_faults_fit_between_two_prompts():
         board.counters.update(dict.fromkeys(ROUTINE, 1000 + index))
     for index in (7, 9):
         robot.boards[index].counters.update(refused_incarnation=1, refused_tick=index)
-    console = Console(file=io.StringIO(), width=80)
-    for part in render_status(robot):
-        console.print(part)
-    lines = [line.strip() for line in console.file.getvalue().splitlines()]
+    lines = printed(robot)
     assert "empty socket" in lines[15]
     assert lines[16:] == [
         "link j4-j5: loss 7 %, cut",
