@@ -2,7 +2,6 @@
 
 LONGER_RUN = "increase run.duration_s (or --duration, if given)"
 """The option conflicts with the key, and a recording does not contain which of them was used."""
-NO_FILE = "A built-in scenario has no file to edit"
 
 
 def extends_line(built_in: str) -> str:

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from decmesh.scenario.messages.remedies import NO_FILE, extends_line
+from decmesh.scenario.messages.remedies import extends_line
 from decmesh.scenario.specification import TOLERATE
 from decmesh.scenario.writing import toml
 
@@ -17,7 +17,9 @@ BUILT_IN_ADVICE = (
     "These claims are not confirmed yet. Save the lines as a new .toml file, and confirm it with"
     " decmesh test. The file also needs any --set, --require and --allow of this search."
 )
-WITHOUT_FILE = f"{NO_FILE}; start a new one with {extends_line('NAME')}."
+WITHOUT_FILE = (
+    f"A built-in scenario has no file to edit; start a new one with {extends_line('NAME')}."
+)
 NO_TABLE = (
     f"These results support no [{TOLERATE}] table. A claim needs a full search of all its rows"
     " (for cut, also one-way), on a robot that moves and passes without faults."

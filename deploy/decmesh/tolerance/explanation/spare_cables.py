@@ -5,7 +5,7 @@ from itertools import filterfalse
 from typing import Any, NamedTuple
 
 from decmesh.metrics.judging.judgement import Status
-from decmesh.scenario.messages.remedies import NO_FILE, extends_line
+from decmesh.scenario.messages.remedies import extends_line
 from decmesh.stability.redundancy import Suggestion, suggest_spare_links
 from decmesh.stability.redundancy_text import pasted_lines
 from decmesh.tolerance.explanation.factors import LINK_FAULTS, Factor, link_values
@@ -28,7 +28,7 @@ class SpareCables(NamedTuple):
         yield f"With {cables}, the robot passes{scope}. Set this table in the robot's file:"
         yield from pasted_lines(links, settings)
         if built_in:
-            yield f"{NO_FILE}; start a new one with {extends_line(built_in)}"
+            yield f"If you ran the built-in scenario, start a file with {extends_line(built_in)}"
 
     def as_json(self) -> dict[str, Any]:
         """Return the changes and the scope of the run."""
