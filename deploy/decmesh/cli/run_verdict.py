@@ -140,10 +140,10 @@ def _gate_hint(runs: Sequence[RunOutcome], judgement: "Judgement", options: Gate
     from decmesh.metrics.judging.kinds import Category
 
     if _strict_warnings(judgement, options.allow):
-        return "add --strict to make this a gate"
+        return "for a nonzero exit code, add --strict"
     main = judgement.reasons[0]
     if main.kind in options.allow:
-        return f"use --strict without --allow {main.kind} to make this a gate"
+        return f"for a nonzero exit code, use --strict without --allow {main.kind}"
     if main.category is Category.UNDECIDED and any(run.finished.omits_follow_up for run in runs):
         return ""  # The remedy of this reason is `--strict`, which is also the gate.
-    return "for a gate, check status in summary.json"
+    return "in a script, check status in summary.json"
