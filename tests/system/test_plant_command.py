@@ -82,7 +82,7 @@ def test_the_readme_recipe_measures_a_killed_and_restarted_board(rig: Rig, tmp_p
         for board in (ankle, knee, hip):
             board.wait_for("run over")
         for pattern in (
-            r"loss 0\.05",
+            "loss 5 %",
             r"Rounds (median|at most) \d",
             r"Latency (median|at most) \d.* ms to agreement",
             r"Plug hip \w+ \(.*\): boards agreed \d+ ms later",

@@ -18,7 +18,7 @@ def test_the_tour_prints_its_processes_and_events_and_stands(tmp_path):
     assert list(pids) == ["plant", "ankle", "knee", "hip"]
     assert f"killed hip (pid {pids['hip']})" in lines
     events = [
-        "0.500 s  knee-hip: loss 0.3",
+        "0.500 s  knee-hip: loss 30 %",
         "1.850 s  ankle-knee: cut",
         "2.150 s  ankle-knee: cut cleared",
         "2.650 s  hip: disconnected: unplugged",

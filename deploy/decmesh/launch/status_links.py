@@ -5,7 +5,6 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from protocol.robot.event_text import describe_link_faults
-from protocol.robot.events import IN_TICKS
 
 if TYPE_CHECKING:
     from protocol.wire.status import LinkStatus, RobotStatus
@@ -50,12 +49,6 @@ def _names(links: "list[LinkStatus]", joints: list[str]) -> Iterator[str]:
 
 def _state(link: "LinkStatus", tick_s: float) -> str:
     """List all faults, including those that a cut hides."""
-    faults = [_fault(name, value, tick_s) for name, value in link.faults.items()]
+    faults = [describe_link_faults({name: value}, tick_s) for name, value in link.faults.items()]
     problems = faults + ["not received"] * link.one_way
     return ", ".join(["spare"] * link.spare + (problems or ["no faults"]))
-
-
-def _fault(name: str, value: float, tick_s: float) -> str:
-    if name == "cut" or name in IN_TICKS:
-        return describe_link_faults({name: value}, tick_s)
-    return f"{name.replace('_', ' ')} {100.0 * value:.9g} %"

@@ -52,7 +52,7 @@ def test_text_wraps_at_spaces() -> None:
 
 @pytest.mark.parametrize("available_in", [0.1, 0.5, 1.0, 1.5])
 def test_label_is_truncated_to_fit_or_omitted(available_in: float) -> None:
-    label = "loss 0.1, burst start 0.005, burst end 0.1"
+    label = "loss 10 %, burst start 0.5 %, burst end 10 %"
     truncated = shortened(label, 5.5, available_in, letters_min=12)
     assert width_in(truncated, 5.5) <= available_in
     assert truncated == "" or (

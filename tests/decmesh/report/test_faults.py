@@ -33,7 +33,7 @@ def labels(axes):
 def test_the_header_names_the_faults_and_no_table_precedes_the_elections():
     page, _ = compose([analyse_recording(recording(run(*LOSSY_CUT)), "cut")])
     header = page.html().partition("</header>")[0]
-    assert "all links: loss 0.2 (from the start), ankle-knee cut (0.4 s to 0.6 s)" in header
+    assert "all links: loss 20 % (from the start), ankle-knee cut (0.4 s to 0.6 s)" in header
     motion, elections = page.sections[:2]
     assert elections.anchor == "elections"
     assert not any(isinstance(block, PageTable) for block in motion.blocks)
@@ -41,7 +41,7 @@ def test_the_header_names_the_faults_and_no_table_precedes_the_elections():
 
 def test_the_motion_plot_labels_all_faults_and_shades_the_temporary_ones():
     axes = angle_panel(run(*LOSSY_CUT))
-    assert labels(axes) == [(0.0, "all links: loss 0.2"), (0.4, "ankle-knee cut")]
+    assert labels(axes) == [(0.0, "all links: loss 20 %"), (0.4, "ankle-knee cut")]
     ((shade,),) = (collection.get_paths() for collection in axes.collections)
     assert shade.get_extents().intervalx == pytest.approx([0.4, 0.6], abs=0.003)
 

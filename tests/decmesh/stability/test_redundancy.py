@@ -167,7 +167,7 @@ def test_a_slow_trace_gets_longer_lumped_delays_only_if_stable(delay_ms: int) ->
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("fault", "text"), [("loss=1", "loss 1"), ("delay_ms=1", "rounds=3")])
+@pytest.mark.parametrize(("fault", "text"), [("loss=1", "loss 100 %"), ("delay_ms=1", "rounds=3")])
 def test_a_cut_with_a_faulty_detour_is_named(fault: str, text: str) -> None:
     settings = f'link=[{{link="ankle-hip", {fault}}}]', "election.rounds=2"
     failures = _run(*settings).election_failures

@@ -7,7 +7,7 @@ from protocol.robot.event_text import describe_link_faults
 def test_losses_keep_their_digits():
     assert list(map(loss_label, (0.0, 0.001, 0.005, 0.07))) == ["0%", "0.1%", "0.5%", "7%"]
     assert list(map(loss_label, (1e-6, 1e-9))) == ["0.0001%", "1e-09"]
-    assert describe_link_faults({"loss": 0.1000001}, 0.001) == "loss 0.1000001"
+    assert describe_link_faults({"loss": 0.1000001}, 0.001) == "loss 10.00001 %"
 
 
 def test_decimals_are_added_only_where_needed():

@@ -43,7 +43,7 @@ def test_the_tour_fits_a_dozen_lines_and_shows_its_failed_elections():
         "Latency at most 2 ms to agreement (simulated, 35 of 40 elections)",
         "Leader median 2 ms, max 302 ms to elect one, over all elections",
         "Fail-over 52 ms to replace a lost leader",
-        "Heal knee-hip: loss 0.3 (0.5 s to 1.45 s): boards agreed 52 ms later",
+        "Heal knee-hip: loss 30 % (0.5 s to 1.45 s): boards agreed 52 ms later",
         "Heal ankle-knee cut (1.85 s to 2.15 s): boards agreed 52 ms later",
         "Plug hip unplugged (2.65 s to 3.15 s): boards agreed 52 ms later",
     ]

@@ -18,7 +18,7 @@ def started_log(*settings):
 def test_initial_faults_are_printed_but_not_the_initial_boards():
     log, lines = started_log("link.loss=0.2")
     log.show(-10, [Admission(0, 1), Admission(1, 1)], 100.0)
-    assert lines == ["    0.000 s  all links, from the start: loss 0.2"]
+    assert lines == ["    0.000 s  all links, from the start: loss 20 %"]
 
 
 def test_a_command_is_not_repeated_when_its_tick_closes():

@@ -58,7 +58,7 @@ def test_initial_link_faults_resume_after_a_cut() -> None:
         (1000, 10_000, SpanKind.FAULTS),
     ]
     assert spans[0].label == spans[2].label
-    assert "loss 0.1" in spans[0].label
+    assert "loss 10 %" in spans[0].label
     assert "delay 1 ms" in spans[0].label
 
 
@@ -105,9 +105,9 @@ def test_board_fault_span_is_labelled_with_its_code() -> None:
 
 
 def test_initial_faults_are_listed_before_all_events() -> None:
-    assert event_entries(run("lossy")) == [(0, "all links, from the start: loss 0.2", False)]
+    assert event_entries(run("lossy")) == [(0, "all links, from the start: loss 20 %", False)]
     first, second, *_ = event_entries(run("storm"))
-    assert first.text.startswith("all links, from the start: loss 0.1, ")
+    assert first.text.startswith("all links, from the start: loss 10 %, ")
     assert second == (800, "knee-hip: cut", False)
 
 
@@ -129,8 +129,8 @@ def test_healing_ends_all_link_fault_spans() -> None:
     ]
     spans = timeline(replace(trajectory, events=events))
     assert [(span.lane, span.first_tick, span.end_tick, span.label) for span in spans] == [
-        ("ankle → knee", 100, 200, "loss 0.5"),
-        ("ankle → knee", 200, 300, "loss 0.5, delay 3 ms"),
+        ("ankle → knee", 100, 200, "loss 50 %"),
+        ("ankle → knee", 200, 300, "loss 50 %, delay 3 ms"),
         ("knee → ankle", 200, 300, "delay 3 ms"),
         ("knee-hip", 200, 300, "delay 3 ms"),
     ]
@@ -160,7 +160,7 @@ def test_sensor_fault_lasts_until_it_expires_or_is_replaced() -> None:
     [
         (LinkChange(((0, 1), (1, 0)), {"cut": 1.0}), "ankle-knee: cut"),
         (LinkChange(((2, 1),), {"cut": 0.0}), "hip → knee: cut cleared"),
-        (LinkChange((), {"loss": 0.2, "jitter_ticks": 2.0}), "all links: loss 0.2, jitter 2 ms"),
+        (LinkChange((), {"loss": 0.2, "jitter_ticks": 2.0}), "all links: loss 20 %, jitter 2 ms"),
         (LinkRepair(()), "all links: faults cleared"),
         (Push(2, -40.0, 100), "trunk: pushed with -40 N for 100 ms"),
         (Load(2, 15.0, 0.35, 0.0), "trunk: 15 kg added, 0.35 m from its joint"),

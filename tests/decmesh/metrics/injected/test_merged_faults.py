@@ -21,7 +21,7 @@ from tests.decmesh.recordings import recording, run
 CHAIN = "chain", "body.modules=6", "run.duration_s=0.6"
 LOSS = '{at_s=0.1, do="loss", link="all", loss=0.9}, {at_s=0.3, do="heal", link="j3-j4"}'
 PLUG = '{at_s=0.4, do="plug", joint="top", module="head"}'
-MERGED = "all links: loss 0.9 (from 0.1 s, on j3-j4 until 0.3 s)"
+MERGED = "all links: loss 90 % (from 0.1 s, on j3-j4 until 0.3 s)"
 
 
 def cable(lower):
@@ -42,7 +42,7 @@ def test_the_report_names_the_loss_once_and_the_hot_plug():
     lossy = run(*CHAIN, f"event=[{LOSS}, {PLUG}]")
     head = opening(analyse_recording(recording(lossy), "run"), several=False)
     assert (head.faults, head.plugs) == (MERGED, "top (head) at 0.4 s")
-    assert [span[:3] for span in timeline(lossy) if span.label == "loss 0.9"] == [
+    assert [span[:3] for span in timeline(lossy) if span.label == "loss 90 %"] == [
         ("all links except j3-j4", 100, 600),
         ("j3-j4", 100, 300),
     ]
@@ -54,7 +54,7 @@ def test_several_heals_are_summarised_and_two_cuts_stay_apart():
     events += [(300, LinkChange(cable(lower), {"cut": 1.0})) for lower in range(2)]
     faulty = replace(run(*CHAIN), events=events)
     assert [fault.describe(faulty) for fault in faults_in_range(faulty)] == [
-        "all links: loss 0.1 (from 0.1 s, ended earlier on j1-j2 and 2 more)",
+        "all links: loss 10 % (from 0.1 s, ended earlier on j1-j2 and 2 more)",
         "j1-j2 cut (from 0.3 s)",
         "j2-j3 cut (from 0.3 s)",
     ]

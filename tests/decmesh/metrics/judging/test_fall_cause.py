@@ -62,7 +62,7 @@ def test_further_faults_before_a_fall_are_counted():
 def test_a_cut_does_not_split_a_constant_loss():
     cut, healed = (LinkChange(KNEE_HIP, {"cut": value}) for value in (1.0, 0.0))
     assert descriptions(with_events((1000, cut), (1500, healed), scenario="lossy")) == [
-        "all links: loss 0.2 (from the start)",
+        "all links: loss 20 % (from the start)",
         "knee-hip cut (1 s to 1.5 s)",
     ]
 

@@ -29,12 +29,12 @@ def event(at_s, do, duration_s, **keys):
 
 
 def test_a_constant_loss_is_named():
-    assert warning(**{"link.loss": 0.2}).endswith("caused by all links: loss 0.2")
+    assert warning(**{"link.loss": 0.2}).endswith("caused by all links: loss 20 %")
 
 
 def test_bursts_are_named_with_their_mean_loss():
     message = warning(**{"link.burst_start": 0.02, "link.burst_end": 0.06})
-    assert message.endswith("caused by all links: bursts, mean loss 0.25")
+    assert message.endswith("caused by all links: bursts, mean loss 25 %")
 
 
 def test_a_cut_takes_its_elections_from_the_loss():
@@ -47,7 +47,7 @@ def test_a_missing_relay_is_named_but_not_a_missing_leaf():
     knee = warning(**BRAKED, event=[event(0.25, "unplug", 0.3, joint="knee")])
     hip = warning(**BRAKED, **{"link.loss": 0.5}, event=[event(0.25, "unplug", 0.3, joint="hip")])
     assert "caused by knee unplugged (0.25 s to 0.55 s)" in knee
-    assert "loss 0.5" in hip
+    assert "loss 50 %" in hip
     assert "hip" not in hip
 
 

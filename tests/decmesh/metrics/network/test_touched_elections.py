@@ -82,7 +82,7 @@ def test_a_delay_elsewhere_does_not_take_the_excuse_from_a_light_loss():
     keys = {"link": [{"link": "knee-hip", "loss": 0.01}], "run.duration_s": 20}
     delay = event(0, "delay", 8, link="ankle-knee", delay_ms=2)
     found = failures("paper", keys | {"event": [delay]})
-    assert "loss 0.01" in found.text
+    assert "loss 1 %" in found.text
     assert not found.is_unprovoked
 
 
