@@ -100,3 +100,25 @@ def test_a_plug_without_elections_shows_its_first_torque():
     unplug = 'at_s=0.2, do="unplug", joint="hip", duration_s=0.1'
     printed = after_events(unplug, settings=["election.enabled=false"])
     assert printed[-1] == "Plug hip unplugged (0.2 s to 0.3 s): first torque 10 ms later"
+
+
+@pytest.mark.parametrize(("one_way", "links"), [("false", "links of"), ("true", "links from")])
+def test_a_command_on_a_board_is_one_row(one_way, links):
+    printed = after_events(f'at_s=0.15, do="cut", link="knee", duration_s=0.1, one_way={one_way}')
+    assert [line for line in printed if line.startswith(("Heal", "Fault"))] == [
+        f"Heal {links} knee cut (0.15 s to 0.251 s): boards agreed 51 ms later"
+    ]
+
+
+def test_a_command_on_a_board_stays_one_fault_after_a_heal_of_one_link():
+    events = 'at_s=0.15, do="cut", link="knee"', 'at_s=0.25, do="heal", link="knee-hip"'
+    assert after_events(*events)[-2:] == [
+        "Fault links of knee cut (from 0.15 s, on knee-hip until 0.25 s)",
+        "Heal knee-hip at 0.25 s: no correct election followed",
+    ]
+
+
+def test_a_smaller_loss_is_only_an_improvement():
+    smaller = 'at_s=0.5, do="loss", link="knee-hip", loss=0.02'
+    printed = after_events(smaller, settings=["link.loss=0.05"])
+    assert printed[-1].startswith("Heal knee-hip improved at 0.5 s")

@@ -1,16 +1,18 @@
 """Link faults as they are displayed: one entry for a command that affected many links.
 
 The fault log splits a fault of all links into one interval per link once a single link differs,
-as after a heal. This module joins them for texts and plots. Checks read the unmerged intervals.
+as after a heal. A command on a board is recorded once per cable, in consecutive ticks. This module
+joins both for texts and plots. Checks read the unmerged intervals.
 """
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
+from operator import itemgetter
 from typing import NamedTuple
 
 from decmesh.metrics.injected.faults import Fault, link_list
 from decmesh.recording.trajectory import Trajectory
-from protocol.robot.event_text import ALL_LINKS, link_lanes
+from protocol.robot.event_text import ALL_LINKS, Pair, link_lanes
 from protocol.robot.structure import all_pairs
 
 SEPARATE_MAX = 2
@@ -24,12 +26,17 @@ class MergedFault(NamedTuple):
     parts: Sequence[Fault]
 
 
+class _BoardCables(NamedTuple):
+    name: str
+    cables: Sequence[frozenset[Pair]]
+
+
 def merged_faults(
     run: Trajectory, faults: Iterable[Fault], *, same_end: bool = False
 ) -> Iterator[MergedFault]:
     """Merge equal faults that began together on most links; with `same_end`, also ended together.
 
-    All other faults remain in their order.
+    Without `same_end`, also merge the cables of a board. All other faults remain in their order.
     """
     listed, groups = list(faults), defaultdict[Hashable, list[int]](list)
     for index, fault in enumerate(listed):
@@ -43,19 +50,58 @@ def merged_faults(
             entries[first] = MergedFault(whole, parts)
             for index in others:
                 del entries[index]
-    return iter(entries.values())
+    return iter(entries.values()) if same_end else _by_board(run, list(entries.values()))
+
+
+def _by_board(run: Trajectory, entries: Sequence[MergedFault]) -> Iterator[MergedFault]:
+    """Merge equal faults that reached all cables of a board in the order of one command."""
+    unused = {
+        (fault.first_tick, frozenset(fault.pairs), fault.effect_text): fault
+        for fault, parts in entries
+        if fault.pairs and len(parts) == 1
+    }
+    commands = defaultdict[frozenset[Pair], list[_BoardCables]](list)
+    for command in _board_cables(run):
+        commands[command.cables[0]].append(command)
+    merged: dict[Fault, MergedFault | None] = {}
+    for tick, pairs, effect in sorted(unused, key=itemgetter(0)):
+        for name, cables in commands[pairs]:
+            keys = [(tick + offset, cable, effect) for offset, cable in enumerate(cables)]
+            if all(key in unused for key in keys):
+                parts = [unused.pop(key) for key in keys]
+                merged |= dict.fromkeys(parts)
+                merged[parts[0]] = MergedFault(_whole(name, parts, len(parts) - 1), parts)
+    return filter(None, (merged.get(entry.fault, entry) for entry in entries))
+
+
+def _board_cables(run: Trajectory) -> Iterator[_BoardCables]:
+    """Yield the targets of commands on a board. Such a command can skip empty sockets."""
+    for board, neighbours in enumerate(run.scenario.adjacency):
+        fixed = [each for each in neighbours if each not in run.scenario.sockets]
+        for ends in (neighbours, fixed):
+            if len(ends) > 1:
+                joint, sent = run.joints[board], [(board, end) for end in ends]
+                yield _BoardCables(f"links of {joint}", [frozenset({p, p[::-1]}) for p in sent])
+                yield _BoardCables(f"links from {joint}", [frozenset({pair}) for pair in sent])
 
 
 def _joined(run: Trajectory, parts: Sequence[Fault]) -> Fault | None:
     """Return one fault for the parts, or None if they cover too few links."""
-    ends = dict(sorted((pair, part.end_tick) for part in parts for pair in part.pairs))
-    spared = [pair for pair in all_pairs(run.scenario.adjacency) if pair not in ends]
+    faulty = {pair for part in parts for pair in part.pairs}
+    spared = [pair for pair in all_pairs(run.scenario.adjacency) if pair not in faulty]
     if spared and len(parts) <= max(SEPARATE_MAX, len(link_lanes(spared, run.joints))):
         return None
+    return _whole(f"{ALL_LINKS} except {link_list(run, spared)}" if spared else ALL_LINKS, parts)
+
+
+def _whole(target_text: str, parts: Sequence[Fault], skew_ticks: int = 0) -> Fault:
+    ends = dict(sorted((pair, part.end_tick) for part in parts for pair in part.pairs))
     end_tick = max(ends.values())
+    early = ((pair, tick) for pair, tick in ends.items() if tick < end_tick - skew_ticks)
     return parts[0]._replace(
         end_tick=end_tick,
-        target_text=f"{ALL_LINKS} except {link_list(run, spared)}" if spared else ALL_LINKS,
+        target_text=target_text,
         pairs=tuple(ends),
-        early_ends=tuple((pair, tick) for pair, tick in ends.items() if tick < end_tick),
+        early_ends=tuple(early),
+        skew_ticks=skew_ticks,
     )
