@@ -1,19 +1,21 @@
-"""The result of a run without `--verbose`."""
+"""The result of a run in its short form, and the faults that no form may omit."""
 
 import pytest
 from rich.console import Console
 
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.report.opening import opening
+from decmesh.report.runs import analyse_recording
 from decmesh.text.fault_rows import SHOWN_MAX
 from decmesh.text.overview import overview
 from tests.decmesh import recordings
 
 
-def lines(name, *settings, width=200):
+def lines(name, *settings, width=200, verbose=False):
     run = recordings.run(name, *settings)
     console = Console(width=width, color_system=None)
     with console.capture() as captured:
-        console.print(overview(RunAnalysis(run).summary, run))
+        console.print(overview(RunAnalysis(run).summary, run, verbose=verbose))
     found = (" ".join(line.split()) for line in captured.get().splitlines())
     return [line for line in found if not line.startswith("Speed")]
 
@@ -122,3 +124,14 @@ def test_a_smaller_loss_is_only_an_improvement():
     smaller = 'at_s=0.5, do="loss", link="knee-hip", loss=0.02'
     printed = after_events(smaller, settings=["link.loss=0.05"])
     assert printed[-1].startswith("Heal knee-hip improved at 0.5 s")
+
+
+def test_healed_faults_hide_no_permanent_one():
+    cuts = '{at_s=0.02, do="cut", link="knee-hip", duration_s=0.01, every_s=0.05, count=20}'
+    motor = '{at_s=1.1, do="motor", joint="knee", fault="jammed"}'
+    robot = "paper", "run.duration_s=1.2", f"event=[{cuts}, {motor}]"
+    jammed = "knee motor: jammed (from 1.1 s)"
+    assert f"Fault {jammed}" in lines(*robot)
+    assert f"Fault {jammed}" in lines(*robot, verbose=True)
+    recorded = analyse_recording(recordings.recording(recordings.run(*robot)), "run")
+    assert opening(recorded, several=False).faults.startswith(jammed)
