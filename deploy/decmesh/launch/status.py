@@ -2,7 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterator
-from math import degrees
+from math import ceil, degrees
 from typing import TYPE_CHECKING
 
 from rich.table import Table
@@ -18,10 +18,10 @@ from protocol.wire.frames import Reason
 if TYPE_CHECKING:
     from protocol.wire.status import BoardStatus, DeadlineStatus, RobotStatus, SensorFaultStatus
 
-BOARD_ROWS_MAX = 13
-"""Twelve modules and a socket leave room for their faults in a terminal of 24 lines."""
-DEADLINE_ROWS_MAX = 6
-"""With more boards, a second table would not fit a terminal of 24 lines."""
+COLUMNS, LINES_MAX = 80, 23
+"""The space above the next prompt in a standard terminal."""
+SMALL_BOARDS_MAX = 6
+"""Up to this size, the tables of boards and deadlines both fit with a row for each board."""
 
 
 def render_status(
@@ -29,14 +29,23 @@ def render_status(
 ) -> Iterator[Table | str]:
     """Yield the plant's status reply as tables and lines of text, the headline first.
 
-    The compact form merges the boards' counters, and the deadlines of a large robot. Unless
-    the screen `scrolls`, that robot's boards in the usual state also share a row.
+    The compact form merges the boards' counters, and the deadlines of a large robot. If the screen
+    neither holds the result nor `scrolls`, that robot's boards in the usual state share a row.
     """
-    yield "; ".join(_headline(status))
-    yield from status.instructions
+    head = ["; ".join(_headline(status)), *status.instructions]
     if _is_partitioned(status):
-        yield f"partitioned: {' | '.join(', '.join(side) for side in status.sides)}"
-    yield _boards(status.boards, merge=not scrolls and len(status.boards) > BOARD_ROWS_MAX)
+        head.append(f"partitioned: {' | '.join(', '.join(side) for side in status.sides)}")
+    details = list(_details(status, compact=compact))
+    texts = (part for part in (*head, *details) if isinstance(part, str))
+    lines = 1 + len(status.boards) + sum(ceil(len(text) / COLUMNS) for text in texts)
+    is_large = len(status.boards) > SMALL_BOARDS_MAX
+    yield from head
+    yield _boards(status.boards, merge=is_large and lines > LINES_MAX and not scrolls)
+    yield from details
+
+
+def _details(status: "RobotStatus", *, compact: bool) -> Iterator[Table | str]:
+    """Yield the faults, links, deadlines and counters."""
     for board in status.boards:
         for line in _board_notes(board):
             yield f"{board.joint}: {line}"
@@ -46,7 +55,7 @@ def render_status(
         tilt_deg, translation_cm = degrees(support.tilt_rad), 100.0 * support.translation_m
         yield f"support: tilt {tilt_deg:+.2f}°, translation {translation_cm:+.2f} cm"
     if status.realtime is not None:
-        is_merged = compact and len(status.realtime) > DEADLINE_ROWS_MAX
+        is_merged = compact and len(status.realtime) > SMALL_BOARDS_MAX
         yield (_worst_deadlines if is_merged else _deadlines)(status.realtime, status.tick_s)
     for flood in status.floods:
         yield str(FrameFlood(flood.origin, flood.per_s, Reason(flood.reason)))

@@ -99,3 +99,11 @@ def test_the_deadlines_of_a_large_robot_share_a_line():
     deadlines = [DeadlineStatus(f"j{n}", 100.0, 50, n % 8, n / 2, 13 - n, 0) for n in range(1, 13)]
     *_, line = render_status(chain(12, {}, {}, realtime=deadlines))
     assert line == "worst timing: missed 7 of 50 (j7), wake-up delay 6.0 ms, torque age 12 ms"
+
+
+@pytest.mark.parametrize("count", range(12))
+def test_twelve_modules_fit_with_any_number_of_faulty_links(count):
+    faults = {f"j{n}-j{n + 1}": {"delay_ticks": float(n)} for n in range(1, count + 1)}
+    lines = printed(chain(12, LOSS, faults))
+    assert len(lines) <= 23
+    assert sum("delay" in line for line in lines) == count
