@@ -75,7 +75,7 @@ def _load_socket_module(scenario: Scenario, joint: str, source: str | None) -> M
     is_socket = scenario.joints.index(joint) in scenario.sockets
     if source is None:
         if is_socket:
-            raise ModuleError(f"{joint} is a socket; add --module FILE")
+            raise ModuleError(f"{joint} is a socket; add --module FILE, or e.g. --module head")
         return None
     if not is_socket:
         raise ModuleError(f"{joint} is not a socket; omit --module")

@@ -41,6 +41,8 @@ class SocketPlan:
             return
         for board in config.structure.sockets.intersection(boards_of(command)):
             joint = config.joints[board]
+            if board not in self.modules and isinstance(command, Unplug):
+                raise ModuleError(f"{joint} is an empty socket, so it has no module to unplug")
             if board not in self.modules:
                 raise ModuleError(
                     f"{joint} is an empty socket; plug a module in first, e.g. the built-in one"

@@ -64,7 +64,7 @@ def bridge_lines(
         yield "no single cut splits the network"
     if result.suggested_links:
         if built_in:
-            yield "  for redundancy, write this into a new scenario file:"
+            yield "  for redundancy, write this into a new scenario file, and keep any --set:"
             yield f"    {extends_line(built_in)}"
         else:
             yield "  for redundancy, set this table in the scenario file:"

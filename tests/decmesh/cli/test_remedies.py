@@ -56,6 +56,9 @@ REMEDIES = {
     "check --loss": Remedy(
         "check {robot} --resolved --loss 1%", r"e\.g\. (--set [^\s;]+)", removed="--loss 1%"
     ),
+    "test --allow": Remedy(
+        f"test {SHORT} --allow chatter", r"e\.g\. (--set [^\s;]+)", removed="--allow chatter"
+    ),
     "study --duration": Remedy(
         "study {robot} --seeds 2 --workers 1 --duration 1",
         r"e\.g\. (--set [^\s;]+)",

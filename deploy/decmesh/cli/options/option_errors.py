@@ -24,8 +24,9 @@ SETTINGS = {
     "--delay": "link.delay_ms=5",
     "--link-trace": "link.trace=ping.log",
     "--seed": "run.seed=2",
+    "--allow": """'allow=["chatter"]'""",
 }
-"""An example of the `--set` that each option of `decmesh run` abbreviates."""
+"""An example of the `--set` that can replace each option of `decmesh run`."""
 
 
 def usage_message(error: Any) -> str:
@@ -47,4 +48,4 @@ def _setting_hint(error: Any) -> str:
         return ""
     flags = {flag for parameter in error.ctx.command.params for flag in parameter.opts}
     has_only_key = "--set" in flags and option not in flags
-    return f"; use its key, e.g. --set {SETTINGS[option]}" if has_only_key else ""
+    return f"; pass the value to its key, e.g. --set {SETTINGS[option]}" if has_only_key else ""
