@@ -21,11 +21,14 @@ from decmesh.stability.frequency_response import stable
 from decmesh.stability.planar_robots import fault_free_robots
 from decmesh.stability.rounds import round_overrides, rounds_after_fault
 from decmesh.stability.switched import switched_stability
+from protocol.robot.events import IN_TICKS
 from protocol.robot.gains import with_upright_gains
 from protocol.robot.link_conditions import dead_cables, standing_links
 from protocol.robot.network import Link, Network, cables, routes_from, without_links
 from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import ConflictError, Scenario
+from protocol.robot.settings import LinkFaults
+from protocol.robot.structure import all_pairs
 from protocol.wire.copies import capacity_problem
 
 SEARCH_BOARDS_MAX = 32
@@ -102,7 +105,18 @@ def suggest_spare_links(scenario: Scenario) -> Suggestion | None:
             robot = _with_spare_for(robot, bridge)
     if robot.spare_links == scenario.spare_links:
         return None
-    return _fitted(replace(robot, events=scenario.events), dead=set())
+    faults = *scenario.link_faults, *_spare_delays(scenario, robot)
+    return _fitted(replace(robot, events=scenario.events, link_faults=faults), dead=set())
+
+
+def _spare_delays(scenario: Scenario, extended: Scenario) -> Iterator[LinkFaults]:
+    """Give new links the delay and jitter that all others have, as a `[[link]]` for all does."""
+    pairs = set(all_pairs(scenario.adjacency))
+    links = [scenario.initial_link_parameters(*pair) for pair in pairs]
+    shared = {name: min(getattr(link, name) for link in links) for name in sorted(IN_TICKS)}
+    if any(shared.values()):
+        added = (pair for pair in all_pairs(extended.adjacency) if pair not in pairs)
+        yield from (LinkFaults(*pair, shared) for pair in added)
 
 
 def _bridges(network: Network, dead: set[Link]) -> tuple[Link, ...]:

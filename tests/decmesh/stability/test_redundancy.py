@@ -183,3 +183,12 @@ def test_a_pass_with_failed_elections_names_the_remedy(tmp_path: Path) -> None:
     result = decmesh.test(file, out=tmp_path / "out", workers=1)
     assert result
     assert "election.rounds=4" in str(result)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("robot", [["paper"], ["chain", "body.modules=5"]], ids=lambda r: r[0])
+@pytest.mark.parametrize("fault", ["link.delay_ms=1", "link.delay_ms=4", "link.jitter_ms=2"])
+def test_suggested_settings_cover_the_delay_of_the_spare_links(robot, fault):
+    name, *settings = *robot, fault, "election.rounds=6"
+    _, links, needed = suggest_spare_links(load(name, settings))
+    assert redundancy(load(name, [*settings, _spares(*links), *needed])).fix == ()
