@@ -85,3 +85,24 @@ def test_merged_faults_cover_exactly_the_intervals(same_end):
         assert coverage(fault for fault, _ in merged) == coverage(intervals), seed
         shortened += len(merged) < len(intervals)
     assert shortened > 30
+
+
+def test_commands_on_boards_are_merged_without_losing_an_interval():
+    healthy, shortened = run(*CHAIN), 0
+    for seed in range(100):
+        rng, events = random.Random(seed), []
+        for tick in range(0, 600, 100):
+            lower, change = rng.randrange(5), {rng.choice(["loss", "cut"]): rng.choice([0.0, 1.0])}
+            offsets = range(rng.choice([1, 2, 2]))
+            events += [(tick + n, LinkChange(cable(lower + n), change)) for n in offsets]
+        faulty = replace(healthy, events=events)
+        intervals = FaultLog(faulty).intervals
+        merged = list(merged_faults(faulty, intervals))
+        assert Counter(part for _, parts in merged for part in parts) == Counter(intervals), seed
+        for fault, parts in merged:
+            pairs = zip(sorted(coverage([fault])), sorted(coverage(parts)), strict=True)
+            for shown, actual in pairs:
+                assert shown[:2] == actual[:2], seed
+                assert shown[2:] == pytest.approx(actual[2:], abs=1), seed  # One tick per cable.
+        shortened += len(merged) < len(intervals)
+    assert shortened > 30
