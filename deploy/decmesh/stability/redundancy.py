@@ -111,11 +111,10 @@ def suggest_spare_links(scenario: Scenario) -> Suggestion | None:
 
 def _spare_delays(scenario: Scenario, extended: Scenario) -> Iterator[LinkFaults]:
     """Give new links the delay and jitter that all others have, as a `[[link]]` for all does."""
-    pairs = set(all_pairs(scenario.adjacency))
-    links = [scenario.initial_link_parameters(*pair) for pair in pairs]
-    shared = {name: min(getattr(link, name) for link in links) for name in sorted(IN_TICKS)}
+    links = standing_links(scenario)
+    shared = {key: min(getattr(link, key) for link in links.values()) for key in sorted(IN_TICKS)}
     if any(shared.values()):
-        added = (pair for pair in all_pairs(extended.adjacency) if pair not in pairs)
+        added = (pair for pair in all_pairs(extended.adjacency) if pair not in links)
         yield from (LinkFaults(*pair, shared) for pair in added)
 
 

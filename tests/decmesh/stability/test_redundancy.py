@@ -187,7 +187,10 @@ def test_a_pass_with_failed_elections_names_the_remedy(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("robot", [["paper"], ["chain", "body.modules=5"]], ids=lambda r: r[0])
-@pytest.mark.parametrize("fault", ["link.delay_ms=1", "link.delay_ms=4", "link.jitter_ms=2"])
+@pytest.mark.parametrize(
+    "fault",
+    ["link.delay_ms=1", "link.delay_ms=4", "link.jitter_ms=2", "link=[{trace=[[0,2,0],[1,4,0]]}]"],
+)
 def test_suggested_settings_cover_the_delay_of_the_spare_links(robot, fault):
     name, *settings = *robot, fault, "election.rounds=6"
     _, links, needed = suggest_spare_links(load(name, settings))
