@@ -28,6 +28,15 @@ def pairs_by_command(
                 f" {'-'.join(joints[:2])}, all, or one of {', '.join(joints)}"
             )
         return [directed_pairs(name, joints, adjacency, one_way=one_way)]
+    if not (cables := board_cables(boards, joints, adjacency, one_way=one_way)):
+        raise ResolutionError(f"link: {name} has no cable to another board; name a board with one")
+    return cables
+
+
+def board_cables(
+    boards: Sequence[int], joints: Sequence[str], adjacency: Adjacency, *, one_way: bool
+) -> list[Pairs]:
+    """Like `pairs_by_command`, for the indices of one board or of those of both legs."""
     cables: dict[str, list[tuple[int, int]]] = {}
     for board in boards:
         for other in sorted(adjacency[board]):
@@ -36,8 +45,6 @@ def pairs_by_command(
             cables.setdefault(key, []).extend(
                 [(board, other)] if one_way else [ascending, ascending[::-1]]
             )
-    if not cables:
-        raise ResolutionError(f"link: {name} has no cable to another board; name a board with one")
     return [tuple(dict.fromkeys(pairs)) for pairs in cables.values()]
 
 

@@ -7,11 +7,13 @@ joins both for texts and plots. Checks read the unmerged intervals.
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
+from itertools import product
 from operator import itemgetter
 from typing import NamedTuple
 
 from decmesh.metrics.injected.faults import Fault, link_list
 from decmesh.recording.trajectory import Trajectory
+from decmesh.scenario.link_names import board_cables
 from protocol.robot.event_text import ALL_LINKS, Pair, link_lanes
 from protocol.robot.structure import all_pairs
 
@@ -61,7 +63,7 @@ def _by_board(run: Trajectory, entries: Sequence[MergedFault]) -> Iterator[Merge
         if fault.pairs and len(parts) == 1
     }
     commands = defaultdict[frozenset[Pair], list[_BoardCables]](list)
-    for command in _board_cables(run):
+    for command in _board_targets(run):
         commands[command.cables[0]].append(command)
     merged: dict[Fault, MergedFault | None] = {}
     for tick, pairs, effect in sorted(unused, key=itemgetter(0)):
@@ -74,15 +76,16 @@ def _by_board(run: Trajectory, entries: Sequence[MergedFault]) -> Iterator[Merge
     return filter(None, (merged.get(entry.fault, entry) for entry in entries))
 
 
-def _board_cables(run: Trajectory) -> Iterator[_BoardCables]:
+def _board_targets(run: Trajectory) -> Iterator[_BoardCables]:
     """Yield the targets of commands on a board. Such a command can skip empty sockets."""
-    for board, neighbours in enumerate(run.scenario.adjacency):
-        fixed = [each for each in neighbours if each not in run.scenario.sockets]
-        for ends in (neighbours, fixed):
-            if len(ends) > 1:
-                joint, sent = run.joints[board], [(board, end) for end in ends]
-                yield _BoardCables(f"links of {joint}", [frozenset({p, p[::-1]}) for p in sent])
-                yield _BoardCables(f"links from {joint}", [frozenset({pair}) for pair in sent])
+    adjacency, sockets = run.scenario.adjacency, run.scenario.sockets
+    for (board, joint), one_way in product(enumerate(run.joints), (False, True)):
+        every = board_cables([board], run.joints, adjacency, one_way=one_way)
+        fixed = [pairs for pairs in every if sockets.isdisjoint(pairs[0])]
+        name = f"links {'from' if one_way else 'of'} {joint}"
+        for cables in (every, fixed):
+            if len(cables) > 1:
+                yield _BoardCables(name, list(map(frozenset, cables)))
 
 
 def _joined(run: Trajectory, parts: Sequence[Fault]) -> Fault | None:
