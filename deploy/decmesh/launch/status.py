@@ -1,6 +1,6 @@
 """Terminal output for the status of a running robot: boards, links, deadlines and faults."""
 
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Iterator
 from math import ceil, degrees
 from typing import TYPE_CHECKING
@@ -123,11 +123,12 @@ def _boards(boards: "list[BoardStatus]", *, merge: bool) -> Table:
 
 def _usual_boards(boards: "list[BoardStatus]") -> "list[BoardStatus]":
     """Return the largest group of boards that have no fault and differ only in their torque."""
-    faultless = [board for board in boards if not board.fault]
-    for cells, count in Counter(map(_state_cells, faultless)).most_common(1):
-        if count > 1:
-            return [board for board in faultless if _state_cells(board) == cells]
-    return []
+    groups: dict[tuple[str, ...], list[BoardStatus]] = defaultdict(list)
+    for board in boards:
+        if not board.fault:
+            groups[_state_cells(board)].append(board)
+    largest = max(groups.values(), key=len, default=[])
+    return largest if len(largest) > 1 else []
 
 
 def _state_cells(board: "BoardStatus") -> tuple[str, str, str]:

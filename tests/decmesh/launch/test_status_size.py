@@ -35,7 +35,7 @@ def printed(robot, **options):
     console = Console(file=io.StringIO(), width=80)
     for part in render_status(robot, **options):
         console.print(part)
-    return [" ".join(line.split()) for line in console.file.getvalue().splitlines()]
+    return [line.strip() for line in console.file.getvalue().splitlines()]
 
 
 def test_the_usual_boards_of_a_long_chain_share_a_row():
@@ -47,7 +47,7 @@ def test_the_usual_boards_of_a_long_chain_share_a_row():
         robot.boards[n - 1] = board_status(f"j{n}", **usual | changes.get(n, {}))
     rows = printed(robot)[2:7]
     assert [row.split()[0] for row in rows[:4]] == ["j2", "j5", "j9", "top"]
-    assert rows[4] == "27 others 1 running no 1.00 to 30.00 -"
+    assert " ".join(rows[4].split()) == "27 others 1 running no 1.00 to 30.00 -"
     assert len(printed(robot, scrolls=True)) == len(printed(robot)) + 26
 
 
