@@ -135,3 +135,12 @@ def test_healed_faults_hide_no_permanent_one():
     assert f"Fault {jammed}" in lines(*robot, verbose=True)
     recorded = analyse_recording(recordings.recording(recordings.run(*robot)), "run")
     assert opening(recorded, several=False).faults.startswith(jammed)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("joint", "time_ms"), [("left_ankle", 52), ("right_ankle", 51)])
+def test_the_cable_between_two_legs_hides_no_recovery(joint, time_ms):
+    pytest.importorskip("mujoco")
+    cut = f'event=[{{at_s=0.1, do="cut", link="{joint}", duration_s=0.05}}]'
+    row = f"Heal links of {joint} cut (0.1 s to 0.151 s): boards agreed {time_ms} ms later"
+    assert row in lines("biped", "run.duration_s=0.3", cut)
