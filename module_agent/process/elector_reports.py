@@ -1,9 +1,9 @@
 """The rule that an elector process gets, and the lines of JSON that it prints after each epoch.
 
-With max-consensus, the line has the fields of `Ballot`, then the start of the epoch and the time at
-which the board received its best candidate. Only the votes of all boards show whether another rule
-has agreed, so a board then prints all its votes, as `VoteReport`s. Times are on this machine's
-monotonic clock.
+With max-consensus, the line has the fields of `Ballot`, then the start of the epoch, the time at
+which the board received its best candidate, and the end of the epoch. Only the votes of all boards
+show whether another rule has agreed, so a board then prints all its votes, as `VoteReport`s. Times
+are on this machine's monotonic clock.
 """
 
 import json
@@ -74,7 +74,7 @@ class BallotPrinter:
             self._learned_ns = now_ns
         ballot = elector.ballot()
         if ballot is not None:
-            _print((*ballot, self._begun_ns, self._learned_ns), sys.stdout)
+            _print((*ballot, self._begun_ns, self._learned_ns, now_ns), sys.stdout)
 
 
 class VotePrinter:
