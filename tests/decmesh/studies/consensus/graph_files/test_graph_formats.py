@@ -212,3 +212,19 @@ def test_unquoted_names_with_a_delimiter_are_rejected(tmp_path, text):
 def test_names_keep_their_spaces_and_quoted_commas(tmp_path, text, names):
     (tmp_path / "net").write_text(text)
     assert set(read_arcs(tmp_path / "net").labels) == names
+
+
+@pytest.mark.parametrize("first", [0, 1])
+@pytest.mark.parametrize("sign", [" ", "\t", ",", ";"])
+@pytest.mark.parametrize("has_header", [False, True])
+def test_quoted_names_are_not_taken_for_a_header(tmp_path, first, sign, has_header):
+    edges = [(f"board {i}", f"board {i + 1}") for i in range(first, first + 4)]
+    rows = [("source", "target")] * has_header + edges
+    (tmp_path / "net").write_text("".join(f'"{a}"{sign}"{b}"\n' for a, b in rows))
+    assert arcs_of(tmp_path / "net") == {*edges, *((b, a) for a, b in edges)}
+
+
+def test_a_missing_arc_between_quoted_names_is_described_in_words(tmp_path):
+    (tmp_path / "net").write_text('"left hip" "left knee"\n"right hip" "right knee"\n')
+    with pytest.raises(ValueError, match=r"add an arc from left \w+ to right \w+, or"):
+        read_arcs(tmp_path / "net")
