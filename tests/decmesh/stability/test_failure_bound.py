@@ -13,6 +13,7 @@ from decmesh.tabular.confidence import upper_bound
 from tests.commands import decmesh
 
 RARE = "link.loss=1e-7"
+TWO_RINGS = ["body.modules=5", 'network.spare_links=["j1-j3","j3-j5"]']
 LONG_BURSTS = ["link.burst_start=5e-6", "link.burst_end=1e-4", "link.burst_loss=1"]
 """A link is silent for 1/21 of the time, in bursts that outlast a whole sample."""
 
@@ -21,7 +22,7 @@ LONG_BURSTS = ["link.burst_start=5e-6", "link.burst_end=1e-4", "link.burst_loss=
 @pytest.mark.parametrize(
     ("name", "settings", "outcome", "names_exact"),
     [
-        ("ring", ["link.loss=5e-5"], "several winners", True),
+        ("chain", [RARE, *TWO_RINGS], "several winners", True),
         ("paper", [RARE, "election.protocol=quorum"], "no winner", True),
         ("wireless", [RARE, "election.rounds=10"], "several winners", False),
     ],
