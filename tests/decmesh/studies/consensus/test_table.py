@@ -116,6 +116,7 @@ def test_a_comparison_of_processes_fits_80_columns_with_whole_names(label, unopp
     assert natural_width(table) <= 80
     assert printed["protocol"][1].replace("\n", "") == label
     assert ("several winners" in printed) == ("no winner" in printed) == (not unopposed)
+    assert ("omitted" in " ".join(legend([first], table))) == bool(unopposed)
 
 
 def test_thirteen_columns_are_appended_and_the_reference_lists_all():
