@@ -116,6 +116,9 @@ LIMITS = {
     'Quorum: `election.incomplete = "keep-last"`': [
         ("keep-last", "paper", "election.protocol=quorum", "election.rounds=auto", KEEP_LAST)
     ],
+    'Quorum: `election.timer = "gossip"`': [
+        ("gossip.*quorum", "survivor", "election.timer=gossip")
+    ],
     "Compact frames: Over 255 rounds": [
         ("255", "paper", COMPACT, "election.period_s=1", "election.rounds=256")
     ],

@@ -58,6 +58,9 @@ ROBOT = {
     "Spare links": Feature(
         ['network.spare_links=["ankle-hip"]'], "spare_links", lambda board: board.spare_neighbours
     ),
+    "Own timers": Feature(
+        ["election.timer=free"], "election.timer", lambda board: board.has_own_timer
+    ),
 }
 ELECTIONS = {
     "Max-consensus": protocol("max-consensus"),
