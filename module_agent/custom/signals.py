@@ -48,6 +48,11 @@ def record(name: str, value: SupportsFloat) -> None:
         raise ValueError(str(error)) from None
 
 
+def running_tick(signals: SignalBuffer | None, given_tick: int) -> int:
+    """Return the plant's tick during a lockstep call. On an own timer, a rule is given another."""
+    return given_tick if signals is None or signals.slot is None else signals.slot
+
+
 @contextmanager
 def new_signals(config: BoardConfig, incarnation: int) -> Iterator[SignalBuffer | None]:
     """Give the custom code that is built in the context a new buffer; None if there is none."""

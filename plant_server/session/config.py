@@ -38,11 +38,17 @@ class ElectionHops(NamedTuple):
     """Hops per round."""
     phases: int = 1
     """The number of times that an election crosses the network."""
+    slip_rounds: int = 0
+    """The rounds that are reserved for the drift of gossiping timers."""
 
     @property
     def total(self) -> int:
         """Hops in the rounds of one phase."""
-        return self.rounds // self.phases * self.reach
+        return (self.rounds - self.slip_rounds) // self.phases * self.reach
+
+    def rounds_needed(self, hops: int) -> int:
+        """Return the fewest rounds whose `total` is at least `hops`."""
+        return -(-hops // self.reach) * self.phases + self.slip_rounds
 
 
 class PlantConfig(NamedTuple):
@@ -112,7 +118,8 @@ def plant_config(scenario: Scenario) -> PlantConfig:
     warm_up_ticks = max(board.lumped_delay_ticks for board in boards)
     election = scenario.election
     reach = election.air.reach if election.air else 1
-    hops = ElectionHops(election.rounds, reach, len(election.active_protocol.phases))
+    protocol = election.active_protocol
+    hops = ElectionHops(election.rounds, reach, len(protocol.phases), protocol.slip_rounds)
     initial_link_actions, events = link_actions(scenario)
     return PlantConfig(
         joints=tuple(scenario.joints),

@@ -80,6 +80,17 @@ FEATURES = {
             f"event=[{CUT}]",
         ],
     ),
+    "own-timer": (
+        "paper",
+        [
+            "election.timer=gossip",
+            "election.period_s=0.01",
+            "board.ankle.clock={skew_ppm=10000,offset_ms=3}",
+            "board.knee.clock={skew_ppm=-10000,offset_ms=14}",
+            "link=[{link='all',loss=0.3}]",
+            f"event=[{CUT}]",
+        ],
+    ),
     "sockets": ("add-module", ["event.0.at_s=0.05", "event.1.at_s=0.12", "event.2.at_s=0.18"]),
 }
 """Scenario and settings, to be run for `DURATION`."""

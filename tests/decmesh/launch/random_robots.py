@@ -18,13 +18,17 @@ ATTEMPTS = 50
 PLANAR_EVENTS = ("tilt", "translation", "load")
 
 
-def random_scenario(seed: int, *, legs: int = 1, spare_links: bool = False) -> Scenario:
+def random_scenario(
+    seed: int, *, legs: int = 1, spare_links: bool = False, own_timers: bool = False
+) -> Scenario:
     """Return the first valid scenario of a seed. Many of them fall, as they should."""
     rng, errors = Random(seed), []
     for _ in range(ATTEMPTS):
         tables = random_tables(rng) if legs == 1 else _biped_tables(rng)
         if spare_links and not add_spare_links(rng, tables, legs):
             continue
+        if own_timers:
+            add_own_timers(rng, tables)
         try:
             return resolved(WrittenScenario(Path(f"random-{seed}.toml"), tables, []))
         except ScenarioError as error:
@@ -60,6 +64,26 @@ def add_spare_links(rng: Random, tables: Table, legs: int) -> bool:
         ends = rng.sample(link.split("-"), 2)
         tables["event"].append(fault | timing | {"link": "-".join(ends)})
     return True
+
+
+def add_own_timers(rng: Random, tables: Table) -> None:
+    """Give the boards own timers, most with an offset and a skew, and some with overruns."""
+    election, boards = tables["election"], tables["board"]
+    for key in ("enabled", "medium", "range"):
+        election.pop(key, None)
+    election["rounds"] = 2 * len(boards) + 2
+    period_ms = election["rounds"] + rng.choice((1, 2, 9, 40))
+    election |= {"timer": "free", "period_s": period_ms / 1000}
+    if election.get("protocol") != "quorum":
+        election |= _some(rng, 0.7, timer="gossip") | _some(rng, 0.3, incomplete="keep-last")
+    offset_ms_max = rng.choice((2, 2 * period_ms))
+    for board in boards:
+        clock = board.setdefault("clock", {})
+        clock |= _some(rng, 0.7, offset_ms=rng.randint(0, offset_ms_max))
+        clock |= _some(rng, 0.7, skew_ppm=rng.choice((-1e4, 1e4, rng.uniform(-1e4, 1e4))))
+        clock |= _some(rng, 0.3, overrun_at_s=sorted({_ms(rng, 0, TICKS - 1) for _ in range(60)}))
+    reboot = {"do": "unplug", "joint": rng.choice(boards)["joint"], "duration_s": _ms(rng, 1, 40)}
+    tables["event"] += [reboot | {"at_s": _ms(rng, 0, 150)}] * rng.randint(0, 1)
 
 
 def _some(rng: Random, share: float, **keys: Any) -> Table:

@@ -61,13 +61,17 @@ def add_custom_parts(rng: Random, tables: dict[str, Any], legs: int) -> None:
         election |= {"protocol": RULE, "params": params}
 
 
-def custom_scenario(seed: int, legs: int = 1, *, spare_links: bool = False) -> Scenario:
+def custom_scenario(
+    seed: int, legs: int = 1, *, spare_links: bool = False, own_timers: bool = False
+) -> Scenario:
     rng, errors = Random(seed), []
     for _ in range(random_robots.ATTEMPTS):
         tables = (random_robots.random_tables if legs == 1 else random_robots._biped_tables)(rng)
         add_custom_parts(rng, tables, legs)
         if spare_links and not random_robots.add_spare_links(rng, tables, legs):
             continue
+        if own_timers:
+            random_robots.add_own_timers(rng, tables)
         try:
             return resolved(WrittenScenario(Path("random.toml"), tables, []))
         except ScenarioError as error:
@@ -76,8 +80,11 @@ def custom_scenario(seed: int, legs: int = 1, *, spare_links: bool = False) -> S
 
 
 def compare(seed: int, legs: int, *, spare_links: bool = False) -> Counter[str]:
+    return compare_scenario(custom_scenario(seed, legs, spare_links=spare_links), seed)
+
+
+def compare_scenario(scenario: Scenario, seed: int) -> Counter[str]:
     """Run blocks of random length, and the same ticks on Python boards; return what occurred."""
-    scenario = custom_scenario(seed, legs, spare_links=spare_links)
     rng, seen = Random(seed), Counter[str]()
     twin, reference = Twin(scenario, build_board), Twin(scenario, assemble)
     loop, plant, all_records = NativeLoop(twin), twin.lockstep.plant, []
