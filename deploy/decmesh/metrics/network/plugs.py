@@ -12,10 +12,10 @@ import numpy as np
 
 from decmesh.metrics.injected.unplugs import abandoned_unplugs
 from decmesh.metrics.network.election_latency import decision_tick
-from decmesh.metrics.network.heals import correct_election_tick, decision_ticks, delay_text
+from decmesh.metrics.network.heals import correct_election_tick, decided_before, delay_text
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.trajectory import Trajectory
-from decmesh.tabular.columns import BLOCK_ROWS
+from decmesh.tabular.columns import BLOCK_ROWS, take
 from protocol.robot.body_changes import Refit
 from protocol.robot.events import Admission, AnyDeparture, Event, PartCommand, Plug, Unplug
 from protocol.robot.modules import Attach, ModuleRejection, decode_module
@@ -190,9 +190,11 @@ def _first_torque(run: Trajectory, board: int, ticks: range) -> int | None:
 def _first_vote(run: Trajectory, epochs: Epochs | None, board: int, ticks: range) -> int | None:
     if epochs is None:
         return None
-    duration = decision_ticks(run)
-    first, end = np.searchsorted(epochs.first_tick, [ticks.start, ticks.stop - duration])
-    rows = np.flatnonzero(epochs.members[first:end, board])
+    first = np.searchsorted(epochs.first_tick, ticks.start)
+    rows = np.flatnonzero(epochs.members[first : decided_before(run, epochs, ticks.stop), board])
+    if run.scenario.election.has_own_timers:  # A member may still wait for its timer to start.
+        latches = epochs.latch_tick[first + rows] - run.start_tick
+        rows = rows[take(run.epoch[:, board], latches) >= 0]
     return decision_tick(run, epochs, int(first + rows[0])) if len(rows) else None
 
 

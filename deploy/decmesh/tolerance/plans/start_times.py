@@ -9,8 +9,9 @@ from random import Random
 
 import numpy as np
 
+from decmesh.metrics.network.timer_forecast import TimerForecast
 from decmesh.tolerance.plans.faults import Plan
-from protocol.robot.settings import ElectionSettings
+from protocol.robot.scenario import Scenario
 
 UNIFORM_SHARE, MOTION_SHARE, EVENT_SHARE = 0.6, 0.25, 0.15
 AFTER_EVENT_BINS = 4
@@ -38,7 +39,7 @@ def early_starts(
 
 
 def round_starts(
-    election: ElectionSettings, ticks: int, count_max: int, random: Random, *, is_tiled: bool
+    scenario: Scenario, ticks: int, count_max: int, random: Random, *, is_tiled: bool
 ) -> list[int]:
     """Return ticks in the elections of a whole run, equally many for the opening and each round.
 
@@ -46,11 +47,19 @@ def round_starts(
     the leaders can alternate regularly. For faults that are to leave no gap (`is_tiled`), the
     rounds descend instead, so that each fault covers the ticks that the next one vacates.
     """
-    phases, epochs = range(election.rounds, -1, -1), ceil(ticks / election.period_ticks)
+    election = scenario.election
+    epochs = ceil(ticks / election.period_ticks)
+    timers = TimerForecast(scenario) if election.has_own_timers else None
+    # The rounds of a late board end later. A lag beyond the rounds fails without any fault.
+    lag_ticks = min(round(np.ptp(timers.opening_ticks(epochs))), election.rounds) if timers else 0
+    phases = range(election.rounds + lag_ticks, -1, -1)
     count = min(max(epochs, len(phases)), count_max)
     if not is_tiled:  # With few elections, up to half of the faults try more rounds of each.
         count = max(count, min(epochs * len(phases), count_max // 2))
-    openings = [epochs * i // count * election.period_ticks for i in range(count)]
+    openings = [
+        round(timers.opening_ticks(epoch).min()) if timers else epoch * election.period_ticks
+        for epoch in (epochs * i // count for i in range(count))
+    ]
     groups = []
     for first in range(0, count, len(phases)):
         order = phases if is_tiled else random.sample(phases, len(phases))

@@ -1,0 +1,106 @@
+"""The verdicts on own timers, and the forecast of their course."""
+
+from random import Random
+
+import numpy as np
+import pytest
+
+from decmesh.evaluation.evaluate import evaluate
+from decmesh.evaluation.policy import Policy
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.faulty_elections import drift_reason, unexcused_elections
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.network.timer_forecast import TimerForecast
+from decmesh.tolerance.explanation.hardware_errors import HardwareErrors
+from decmesh.tolerance.plans.start_times import round_starts
+from tests.commands import decmesh
+from tests.decmesh import recordings
+
+GOSSIP = "election.timer=gossip"
+CUT = 'event=[{at_s=0.05, do="cut", link="knee-hip", duration_s=0.7}]'
+DRIFT = "board.ankle.clock.skew_ppm=-10000", "board.hip.clock.skew_ppm=10000"
+CRYSTALS = "board.ankle.clock.skew_ppm=-5", "board.hip.clock.skew_ppm=5"
+
+
+def analysis(*settings):
+    common = "run.duration_s=1.05", "election.timer=free", "election.rounds=6"
+    return RunAnalysis(recordings.run("paper", *common, *settings))
+
+
+@pytest.mark.parametrize("fault", [CUT, "link.loss=0.7"])
+@pytest.mark.parametrize(
+    ("joint", "offset_ms", "size"),
+    [("hip", 5, "by 5 ms"), ("knee", 5, "by 5 ms"), ("hip", 137, "in different epochs")],
+)
+def test_no_link_fault_excuses_free_timers_that_are_too_far_apart(fault, joint, offset_ms, size):
+    run = analysis(fault, f"board.{joint}.clock.offset_ms={offset_ms}")
+    (message,) = (each.message for each in run.verdicts if each.kind == "failed-elections")
+    assert run.has_unprovoked_election_failures
+    assert unexcused_elections(run)
+    assert message.count(size) == 1
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        ["board.hip.clock.offset_ms=4"],
+        ["board.knee.clock.offset_ms=4"],
+        [f"board.hip.clock.overrun_at_s={[tick / 1000 for tick in range(200, 208)]}"],
+        [GOSSIP, *DRIFT],
+    ],
+)
+def test_a_cut_excuses_the_failures_of_timers_that_work_without_it(settings):
+    run = analysis(CUT, *settings)
+    assert run.failed_elections >= 7
+    assert not run.has_unprovoked_election_failures
+
+
+def test_the_remedy_works():
+    _, *remedy = analysis(*DRIFT).election_failures.text.split(" --set ")
+    assert not analysis(*DRIFT, *remedy).failed_elections
+
+
+def test_only_free_timers_with_unequal_skews_are_bound_to_fail():
+    assert "after about 500 s" in drift_reason(analysis(*CRYSTALS)).message
+    assert drift_reason(analysis(*CRYSTALS, GOSSIP)) is None
+    assert drift_reason(analysis(*CRYSTALS, "election.enabled=false")) is None
+    assert drift_reason(analysis("board.*.clock.skew_ppm=5")) is None
+
+
+@pytest.mark.parametrize("late", ["ankle", "hip"])
+def test_the_forecast_gives_the_time_at_which_the_rounds_run_out(late):
+    run = analysis("board.hip.clock.skew_ppm=10000", f"board.{late}.clock.offset_ms=2").trajectory
+    epoch = round(TimerForecast(run.scenario).parting_tick() / 100)
+    ankle, _, hip = (run.epoch == epoch).argmax(axis=0)
+    assert ankle - hip == pytest.approx(5, abs=1)  # Two hops leave four of six rounds.
+
+
+def test_claims_start_their_faults_in_the_actual_rounds():
+    run = analysis(GOSSIP, "board.*.clock.offset_ms=70", "board.hip.clock.offset_ms=30")
+    starts = round_starts(run.trajectory.scenario, 1000, 200, Random(1), is_tiled=False)
+    held = map(np.arange, run.epochs.first_tick[:10], run.epochs.latch_tick + 1)
+    assert sorted(starts) == np.concatenate(list(held)).tolist()
+
+
+def test_explain_removes_an_offset_as_a_whole_number_of_ticks():
+    scenario = analysis("board.hip.clock.offset_ms=5").trajectory.scenario
+    ideal = HardwareErrors(scenario).in_scenario(scenario, {})
+    assert repr(ideal.boards) == repr(analysis().trajectory.scenario.boards)
+
+
+@pytest.mark.slow
+def test_drift_beyond_the_follow_up_fails_only_a_test_and_can_be_allowed():
+    run = analysis(*CRYSTALS)
+    tested = evaluate(run.trajectory.scenario, Policy(FollowUpPolicy.TEST))
+    assert run.status == "pass"
+    assert [each.kind for each in tested.counted(tested.test_gate(()))] == ["failed-elections"]
+    assert not tested.counted(tested.test_gate(["failed-elections"]))
+
+
+@pytest.mark.slow
+def test_free_timers_fail_a_claim_on_unplugged_boards(tmp_path):
+    settings = "election.timer=free", "run.duration_s=1", "tolerate.unplug=20ms"
+    options = [f"--set={each}" for each in settings]
+    done = decmesh("test", "paper", *options, "--workers=1", cwd=tmp_path)
+    assert done.returncode
+    assert "free timers were too far apart" in " ".join(done.stdout.split())
