@@ -79,13 +79,22 @@ def test_protocol_comparison_gives_the_documented_table(tmp_path: Path) -> None:
     counts = ("agreed_epochs", "enabled_2_or_more", "enabled_0")
     measured = [
         [
-            f"{float(row['latency_ms_p50']):g}",
+            row["election_rounds_p50"] or f">{row['rounds']}",
             f"{float(row['bytes_per_election']):,.0f}",
             *(f"{100 * int(row[key]) / int(row['epochs']):.1f}" for key in counts),
         ]
         for row in measured_rows(narrowed(command_of(title), "--loss ", {"0.2"}), tmp_path)
     ]
     assert measured == [row[1:] for row in documented_rows(title)]
+
+
+def test_own_timers_fail_the_documented_elections(tmp_path: Path) -> None:
+    title, failed = "Own timers", []
+    for command in command_of(title).splitlines():
+        rows = measured_rows(command, tmp_path)
+        failed += [f"{(1 - float(row['agreed'])) * int(row['epochs']):.0f}" for row in rows]
+    _offsets, _skews, *columns = zip(*documented_rows(title), strict=True)
+    assert failed == [cell for column in columns for cell in column]
 
 
 def test_chain_study_gives_the_documented_table(tmp_path: Path) -> None:

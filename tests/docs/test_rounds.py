@@ -12,11 +12,7 @@ pytestmark = pytest.mark.slow
 
 ROUNDS = CHAPTERS / "rounds.md"
 HOSTS = CHAPTERS / "hosts.md"
-SESSIONS = [
-    block
-    for block in (*blocks(ROUNDS), *blocks(HOSTS))
-    if block.kind == "console" and "--rate" not in block.text  # Realtime depends on the host.
-]
+SESSIONS = [block for block in (*blocks(ROUNDS), *blocks(HOSTS)) if block.kind == "console"]
 
 
 def command_of(title: str) -> str:
@@ -39,7 +35,7 @@ def test_example_prints_the_documented_output(block: Block, tmp_path: Path) -> N
 @pytest.mark.processes
 def test_own_protocol_gets_its_wall_clock_latency_and_failover(tmp_path: Path) -> None:
     printed = output_of(command_of("Compare your protocol with max-consensus"), tmp_path)
-    assert "wall time" in printed
+    assert re.search(r"wall +wall", printed)
     raft_ms, built_in_ms = map(int, re.findall(r"(\d+) +1/1", printed))
     assert raft_ms > built_in_ms > 0
 
