@@ -6,6 +6,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from decmesh.hosts.parts import parts, with_named_hosts
 from decmesh.launch.rigs import claim
 from decmesh.scenario.load import load
@@ -14,16 +16,20 @@ from tests.ports import in_rig_folder_only
 from tests.system.rig import TIMEOUT_S, twin_digest
 
 SHORT = "run.duration_s=0.3"
+OWN_TIMERS = "election.timer=gossip", "board.hip.clock={offset_ms=61, skew_ppm=-5000}"
 
 
-def test_deployed_robot_started_in_reverse_order_matches_the_twin(tmp_path: Path) -> None:
+@pytest.mark.parametrize("timers", [(), OWN_TIMERS], ids=["plant", "gossip"])
+def test_deployed_robot_started_in_reverse_order_matches_the_twin(
+    tmp_path: Path, timers: tuple[str, ...]
+) -> None:
     robot, later, runtime_dir = tmp_path / "robot", tmp_path / "later", tmp_path / "run"
     runtime_dir.mkdir(0o700)
     unusual_port = (
         f"rig.base_port={20_000 + os.getpid() % 20_000}"  # Avoids other users' robots too.
     )
     with in_rig_folder_only(claim(load("paper", [unusual_port]), tmp_path)) as free:
-        settings = ["rig.board_host=localhost", f"rig.base_port={free.rig.base_port}"]
+        settings = [*timers, "rig.board_host=localhost", f"rig.base_port={free.rig.base_port}"]
         settings += ["rig.security=mtls", f"rig.keys={tmp_path / 'keys'}"]
         options = [word for setting in settings for word in ("--set", setting)]
         assert decmesh("keys", "paper", "--to", str(tmp_path / "keys")).returncode == 0
@@ -46,4 +52,4 @@ def test_deployed_robot_started_in_reverse_order_matches_the_twin(tmp_path: Path
                 process.wait()
     assert codes == [0, 0, 0, 0]
     (summary,) = (later / "plant" / "runs").glob("*/summary.json")
-    assert json.loads(summary.read_bytes())["state_sha256"] == twin_digest(SHORT)
+    assert json.loads(summary.read_bytes())["state_sha256"] == twin_digest(SHORT, *timers)

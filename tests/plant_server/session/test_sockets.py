@@ -125,6 +125,7 @@ def test_an_ordinary_plug_is_timed():
     ("settings", "module", "key"),
     [
         ({"election.rounds": 2}, MAST, "election.rounds"),
+        ({"election.rounds": 7, "election.timer": "gossip"}, MAST, "rounds: 7 .* at least 8"),
         ({"board.ankle.lumped_delay_ms": 2}, MAST, "board.ankle.lumped_delay_ms"),
         ({}, MAST | {"lumped_delay_ms": 2.5}, "lumped_delay_ms"),
         ({}, MAST | {"imu": False}, "imu"),

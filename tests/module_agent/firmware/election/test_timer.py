@@ -1,4 +1,4 @@
-"""Own election timers: their rules, and the properties of max-consensus on a line without a body."""
+"""Own election timers: their rules, and properties of max-consensus on a line without a body."""
 
 import os
 from collections import defaultdict
