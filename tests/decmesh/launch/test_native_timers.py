@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from decmesh.launch.native.choice import LOOP_AVAILABLE
 from decmesh.recording.trajectory import simulated
-from protocol.robot.events import Plug
+from protocol.robot.events import Attach, Plug
 from tests.decmesh.launch.random_robots import random_scenario
 from tests.decmesh.launch.test_native_callbacks import PARTS, compare_scenario, custom_scenario
 
@@ -34,7 +34,7 @@ def test_ideal_clocks_without_hot_plug_give_the_motion_of_the_plants_tick(seed):
     own = replace(
         drawn,
         boards=tuple(replace(each, clock=replace(each.clock, **ideal)) for each in drawn.boards),
-        events=tuple(each for each in drawn.events if not isinstance(each.command, Plug)),
+        events=tuple(each for each in drawn.events if not isinstance(each.command, Plug | Attach)),
         election=replace(drawn.election, incomplete="each-side"),
     )
     shared = replace(own, election=replace(own.election, timer="plant"))
