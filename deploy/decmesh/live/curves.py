@@ -107,6 +107,7 @@ def timeline_setup(scenario: Scenario) -> dict[str, Any]:
         "joints": scenario.joints,
         "elections": election.enabled,
         "period_ticks": election.period_ticks,
+        "own_timers": election.has_own_timers,
         "rounds": election.rounds,
         "mcu": Curves("MCU load", "%", names) if names else None,
     }

@@ -83,13 +83,15 @@ def follow_growing_spool(source, folder, monkeypatch):
         for record in source.ticks:
             writer.append(record, None)
     data, path, cells = (folder / "whole").read_bytes(), folder / "run.spool", []
-    routes = LiveTimeline(path).routes
+    routes, settled_tick = LiveTimeline(path).routes, 0
     assert get(routes, "epochs")["note"]
     with path.open("wb", buffering=0) as file:
         for start in range(0, len(data), 5001):
             file.write(data[start : start + 5001])
-            update = get(routes, "epochs", from_=cells[-1]["end_tick"] if cells else 0)
+            update = get(routes, "epochs", from_=settled_tick)
+            cells = [cell for cell in cells if cell["first_tick"] < settled_tick]
             cells += update.get("cells", [])
+            settled_tick = update.get("settled_tick", 0)
     return routes, cells
 
 

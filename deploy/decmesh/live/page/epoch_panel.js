@@ -38,34 +38,35 @@ function outcome(epoch, joints) {
 class Diagram {
   constructor(parent, epoch, joints, side) {
     Object.assign(this, { epoch, joints, side });
+    this.last = epoch.own_timers ? Math.max(epoch.latch_tick - epoch.first_tick, 1) : epoch.rounds;
     this.votes = new Map(epoch.votes.map((vote) => [`${vote.round} ${vote.board}`, vote]));
     const [row, height] = [element(parent, "div", "tl-diagram"), this.y(0) + 12];
     this.names = shape(row, "svg", { width: NAMES, height });
     const rounds = element(row, "div");
     this.results = shape(row, "svg", { width: RESULTS, height, class: "tl-results" });
-    this.column = Math.max((rounds.clientWidth - 2 * PAD - 1) / epoch.rounds, COLUMN_MIN);
-    const size = { width: Math.floor(this.x(epoch.rounds) + PAD), height };
+    this.column = Math.max((rounds.clientWidth - 2 * PAD - 1) / this.last, COLUMN_MIN);
+    const size = { width: Math.floor(this.x(this.last) + PAD), height };
     this.svg = shape(rounds, "svg", { ...size, role: "img", "aria-label": "Messages by round; the list below has the same content" });
-    shape(this.names, "text", { x: NAMES - 2, y: 10, class: "tl-end" }, "round");
-    for (let round = 0; round <= epoch.rounds; round += 1) {
-      shape(this.svg, "text", { x: this.x(round), y: 10, class: "tl-middle" }, round === epoch.vote_round ? "vote" : `${round}`);
+    shape(this.names, "text", { x: NAMES - 2, y: 10, class: "tl-end" }, epoch.own_timers ? "tick" : "round");
+    for (let column = 0; column <= this.last; column += 1) {
+      shape(this.svg, "text", { x: this.x(column), y: 10, class: "tl-middle" }, column === epoch.vote_round && !epoch.own_timers ? "vote" : `${column}`);
     }
     for (const board of joints.keys()) this.board(board);
     for (const message of epoch.messages) this.message(message);
     for (const vote of epoch.votes) {
-      const knot = shape(this.svg, "circle", { cx: this.x(vote.round), cy: this.y(vote.board), r: 4.5, fill: boardColour(vote.candidate, side) });
+      const knot = shape(this.svg, "circle", { cx: this.x(vote.column), cy: this.y(vote.board), r: 4.5, fill: boardColour(vote.candidate, side) });
       shape(knot, "title", {}, `${joints[vote.board]} after round ${vote.round}: ${joints[vote.candidate]} leads with ${number(vote.error_deg)}°`);
     }
   }
 
-  x(round) { return PAD + round * this.column; }
+  x(column) { return PAD + column * this.column; }
 
   y(board) { return TOP + (this.joints.length - 1 - board) * (this.joints.length < MANY_BOARDS ? ROW : COMPACT_ROW); }
 
   board(board) {
     const { epoch, svg } = this;
     const [y, joint, own] = [this.y(board), this.joints[board], this.votes.get(`0 ${board}`)];
-    shape(svg, "line", { x1: PAD, x2: this.x(epoch.rounds), y1: y, y2: y, class: epoch.absent[board] ? "tl-lane tl-absent" : "tl-lane" });
+    shape(svg, "line", { x1: PAD, x2: this.x(this.last), y1: y, y2: y, class: epoch.absent[board] ? "tl-lane tl-absent" : "tl-lane" });
     shape(this.names, "rect", { x: 0, y: y - 4, width: 8, height: 8, fill: boardColour(board, this.side) });
     const name = shape(this.names, "text", { x: 12, y: y + 4 }, `${elided(joint, NAME_LETTERS_MAX)}${own ? ` ${number(+own.error_deg?.toFixed(2))}°` : ""}`);
     shape(name, "title", {}, joint);
@@ -78,16 +79,16 @@ class Diagram {
     const vote = this.votes.get(`${message.round} ${message.sender}`);
     const group = shape(this.svg, "g", { class: `tl-message${missed(message) ? " tl-missed" : ""}`, stroke: boardColour(vote.candidate, this.side) });
     shape(group, "title", {}, `Round ${message.round}: ${describe(message, this.joints)}`);
-    const [x1, y1] = [this.x(message.round), this.y(message.sender)];
+    const [x1, y1] = [this.x(message.column), this.y(message.sender)];
     if (message.receiver === null) {
       shape(group, "path", { d: `M${x1 + 6} ${y1 - 6}q5 6 0 12m4 -16q8 10 0 20` });
       return;
     }
     const [dx, dy] = [(1 + message.late_ticks) * this.column, this.y(message.receiver) - y1];
-    const inTime = message.round + 1 + message.late_ticks <= this.epoch.rounds;
+    const inTime = message.column + 1 + message.late_ticks <= this.last;
     const arrives = ARRIVED.includes(message.status) && inTime;
     let share = arrives ? 1 - 6 / Math.hypot(dx, dy) : BREAK_AT;
-    if (!inTime) share = (this.x(this.epoch.rounds) - x1) / dx;
+    if (!inTime) share = (this.x(this.last) - x1) / dx;
     const [x2, y2] = [x1 + share * dx, y1 + share * dy];
     shape(group, "line", { x1, y1, x2, y2, "stroke-dasharray": ["late", "pending"].includes(message.status) ? "4 2" : "none" });
     if (arrives) shape(group, "path", { d: "M-5 -2.5L0 0L-5 2.5", transform: `translate(${x2} ${y2}) rotate(${(Math.atan2(dy, dx) * 180) / Math.PI})` });

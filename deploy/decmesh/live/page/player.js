@@ -1,5 +1,7 @@
 // Recordings: play, step and jump. All of them are shown at the same time since the release.
 
+import { ask } from "./timeline_data.js";
+
 const $ = (id) => document.getElementById(id);
 
 export class Player {
@@ -9,6 +11,7 @@ export class Player {
     this.first = robots[0].about;
     this.tick = this.first.start_tick;
     this.playing = false;
+    this.stepped = Promise.resolve();
     this.switches = 0; // Counts starts and pauses. Each one ends the play loop that is waiting.
     this.last = Math.max(...robots.map(({ about }) => Math.round(((about.start_tick + about.ticks) * about.tick_s) / this.first.tick_s)));
     $("at").min = this.first.start_tick;
@@ -53,8 +56,20 @@ export class Player {
 
   step({ dataset: { step, by } }) {
     this.play(false);
+    if (step === "epoch" && this.first.own_timers) {
+      this.stepped = this.stepped.then(() => this.stepToOpening(Number(by)));
+      return;
+    }
     const length = step === "epoch" ? this.first.epoch_ticks : 1;
     this.go((Math.floor(Math.round(this.tick) / length) + Number(by)) * length);
+  }
+
+  // Own timers open their epochs at ticks that only the server knows.
+  async stepToOpening(by) {
+    const tick = Math.round(this.tick);
+    const found = await ask("epoch", by < 0 ? { to: tick } : { from: tick + 1 });
+    const exists = !found.refused && Math.sign(found.first_tick - tick) === by;
+    this.go(exists ? found.first_tick : by * Infinity);
   }
 
   next(kind) {
