@@ -58,4 +58,4 @@ def test_a_dense_epoch_has_a_line_for_every_delivered_frame(chain):
     recorded = chain(20)
     scene = Scene(recorded, recorded.epochs, 1)
     axes = spacetime(scene).axes[0]
-    assert sum(len(lines.get_segments()) for lines in axes.collections) == 2 * 19 * scene.rounds
+    assert sum(len(lines.get_segments()) for lines in axes.collections) == 2 * 19 * scene.ticks

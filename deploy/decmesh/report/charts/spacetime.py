@@ -52,6 +52,8 @@ BLOCK_EPOCHS = 256
 GREY = "0.6"
 DENSE_DOTS = 400
 """A diagram with more dots has smaller ones, and plain lines instead of arrows."""
+DENSE_TICKS = 40
+"""So does a longer election on own timers, in which dots with their rounds would overlap."""
 
 
 class Scene(NamedTuple):
@@ -73,19 +75,25 @@ class Scene(NamedTuple):
         return self.first_tick - self.recording.trajectory.start_tick
 
     @property
-    def rounds(self) -> int:
-        """The number of rounds in the election."""
+    def ticks(self) -> int:
+        """The ticks from the first opening to the decision. On the plant's timer, the rounds."""
         return int(self.epochs.latch_tick[self.row]) - self.first_tick
 
     @property
     def right(self) -> float:
-        """The right limit of the diagram, in rounds."""
-        return self.rounds + min(RIGHT_MARGIN_MAX, 0.12 * self.rounds)
+        """The right limit of the diagram, in ticks."""
+        return self.ticks + min(RIGHT_MARGIN_MAX, 0.12 * self.ticks)
 
     @property
     def dense(self) -> bool:
         """Whether arrowheads and labels would cover each other."""
-        return len(self.joints) * self.rounds > DENSE_DOTS
+        is_long = self.own_timers and self.ticks > DENSE_TICKS
+        return is_long or len(self.joints) * self.ticks > DENSE_DOTS
+
+    @property
+    def own_timers(self) -> bool:
+        """Whether the boards can be in different rounds in one tick."""
+        return self.recording.trajectory.scenario.election.has_own_timers
 
     @property
     def joints(self) -> list[str]:
@@ -158,33 +166,36 @@ def spacetime(scene: Scene) -> Figure:
     return figure
 
 
-def _draw_board(axes: Axes, scene: Scene, board: int, rounds_per_in: float) -> None:
+def _draw_board(axes: Axes, scene: Scene, board: int, ticks_per_in: float) -> None:
     """Draw a board's line and dots, and label each change of its candidate."""
     trajectory, joints = scene.recording.trajectory, scene.joints
-    ticks = slice(scene.first_row, scene.first_row + scene.rounds + 1)
+    ticks = slice(scene.first_row, scene.first_row + scene.ticks + 1)
     present = trajectory.state[ticks, board] > 0
     in_epoch = present & (trajectory.epoch[ticks, board] == scene.epochs.number[scene.row])
     axes.axhline(board, color=PALE, linewidth=1.4 if present.all() else 0.7, zorder=0)
     previous = None
-    for round_ in range(scene.rounds + 1):
-        if not present[round_]:
+    for column in range(scene.ticks + 1):
+        if not present[column]:
             continue
-        if not in_epoch[round_]:
-            axes.plot(round_, board, "o", markersize=4.0, color=GREY, markerfacecolor="white")
+        if not in_epoch[column]:
+            axes.plot(column, board, "o", markersize=4.0, color=GREY, markerfacecolor="white")
             continue
-        row = scene.first_row + round_
+        row = scene.first_row + column
         candidate = int(trajectory.candidate[row, board])
         colour = board_colour(candidate, len(joints))
         axes.plot(
-            round_, board, "o", markersize=3.5 if scene.dense else 6.5, color=colour, zorder=4
+            column, board, "o", markersize=3.5 if scene.dense else 6.5, color=colour, zorder=4
         )
+        round_ = int(trajectory.round[row, board]) if scene.own_timers else column
+        if scene.own_timers and not scene.dense:
+            _draw_round(axes, column, board, round_)
         if round_ > 0 and candidate != previous and not scene.dense:
             w_deg = np.degrees(trajectory.urgency[row, board])
             axes.annotate(
                 _fitting_label(
-                    [f"{joints[candidate]} {w_deg:.3g}°", joints[candidate]], rounds_per_in
+                    [f"{joints[candidate]} {w_deg:.3g}°", joints[candidate]], ticks_per_in
                 ),
-                (round_, board),
+                (column, board),
                 (0.0, 6.0 if board else -11.5),  # There are no arrows below the lowest line.
                 textcoords="offset points",
                 size=LABEL_SIZE,
@@ -196,10 +207,24 @@ def _draw_board(axes: Axes, scene: Scene, board: int, rounds_per_in: float) -> N
         previous = candidate
 
 
-def _fitting_label(labels: Sequence[str], rounds_per_in: float) -> str:
-    """Return the first label that is no wider than a round, or "", leaving only the colour."""
+def _draw_round(axes: Axes, column: int, board: int, round_: int) -> None:
+    """Write a board's own round into its dot."""
+    axes.text(
+        column,
+        board,
+        str(round_),
+        size=5.0,
+        color="white",
+        ha="center",
+        va="center_baseline",
+        zorder=6,
+    )
+
+
+def _fitting_label(labels: Sequence[str], ticks_per_in: float) -> str:
+    """Return the first label that is no wider than a tick, or "", leaving only the colour."""
     return next(
-        (label for label in labels if width_in(label, LABEL_SIZE) * rounds_per_in <= 1.0), ""
+        (label for label in labels if width_in(label, LABEL_SIZE) * ticks_per_in <= 1.0), ""
     )
 
 
@@ -207,20 +232,20 @@ def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, recei
     """Draw the frames from one board to another during the election."""
     lines, colours, widths, styles = [], [], [], []
     mark_scale = 0.6 if scene.dense else 1.0
-    for round_ in range(scene.rounds):
-        row = scene.first_row + round_
+    for column in range(scene.ticks):
+        row = scene.first_row + column
         delivery = DeliveryStatus(int(link.delivery[row]))
         silent = scene.recording.trajectory.silent
         unsent = delivery in (DeliveryStatus.UNSAID, DeliveryStatus.SKIPPED)
         if unsent or (silent is not None and silent[row, sender]):
             continue
         colour = _sent_colour(scene, row, sender)
-        received_round = int(link.consumed_tick[row]) - scene.first_tick
-        start = np.array([round_, sender], dtype=np.float64)
+        received_column = int(link.consumed_tick[row]) - scene.first_tick
+        start = np.array([column, sender], dtype=np.float64)
         if delivery in MARKS:
             direction = np.array([1.0, receiver - sender])
             x, y = start + BROKEN_AT * direction
-            axes.plot([round_, x], [sender, y], color=colour, linewidth=0.9 * mark_scale, zorder=2)
+            axes.plot([column, x], [sender, y], color=colour, linewidth=0.9 * mark_scale, zorder=2)
             axes.plot(
                 x,
                 y,
@@ -231,8 +256,8 @@ def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, recei
                 zorder=3,
             )
             continue
-        adopted = _adopted(scene, row, sender, received_round, receiver)
-        end = _clipped(start, np.array([received_round, receiver], dtype=np.float64), scene.right)
+        adopted = _adopted(scene, row, sender, received_column, receiver)
+        end = _clipped(start, np.array([received_column, receiver], dtype=np.float64), scene.right)
         style = "-" if delivery is DeliveryStatus.HEARD else (0, (4, 2))
         if scene.dense:
             lines.append([start, end])
@@ -245,13 +270,13 @@ def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, recei
             (float(end[0]), float(end[1])),
             (float(start[0]), float(start[1])),
             arrowprops={
-                "arrowstyle": "-|>" if end[0] == received_round else "-",
+                "arrowstyle": "-|>" if end[0] == received_column else "-",
                 "color": colour,
                 "linewidth": 1.7 if adopted else 0.8,
                 "linestyle": style,
                 "mutation_scale": 7.0,
                 "shrinkA": 3.5,
-                "shrinkB": 4.0 if end[0] == received_round else 0.0,
+                "shrinkB": 4.0 if end[0] == received_column else 0.0,
             },
             zorder=3 if adopted else 2,
         )
@@ -267,10 +292,12 @@ def _sent_colour(scene: Scene, row: int, sender: int) -> object:
     return board_colour(int(trajectory.candidate[row, sender]), len(scene.joints))
 
 
-def _adopted(scene: Scene, row: int, sender: int, received_round: int, receiver: int) -> bool:
+def _adopted(scene: Scene, row: int, sender: int, received_column: int, receiver: int) -> bool:
     """Return whether the receiver adopted the frame's candidate and had a different one before."""
-    trajectory, received_row = scene.recording.trajectory, scene.first_row + received_round
-    if received_round > scene.rounds or _sent_colour(scene, row, sender) == GREY:
+    trajectory, received_row = scene.recording.trajectory, scene.first_row + received_column
+    if received_column > scene.ticks or _sent_colour(scene, row, sender) == GREY:
+        return False
+    if trajectory.epoch[received_row, receiver] != scene.epochs.number[scene.row]:
         return False
     sent = trajectory.candidate[row, sender]
     current, previous = (
@@ -292,17 +319,18 @@ def _clipped(start: Floats, end: Floats, right: float) -> Floats:
 def _names(scene: Scene) -> list[str]:
     """Return a label for each board: its name and its own urgency w."""
     gap = ", " if scene.dense else "\n"
-    epochs, row = scene.epochs, scene.row
-    return [
-        f"{joint}{gap}w = {np.degrees(epochs.w_rad[row, board]):.3g}°"
-        if epochs.members[row, board]
-        else f"{joint}{gap}not voting"
-        for board, joint in enumerate(scene.joints)
-    ]
+    return [f"{joint}{gap}{_urgency(scene, board)}" for board, joint in enumerate(scene.joints)]
+
+
+def _urgency(scene: Scene, board: int) -> str:
+    if not scene.epochs.members[scene.row, board]:
+        return "not voting"
+    w_rad = scene.epochs.w_rad[scene.row, board]
+    return "w unknown" if np.isnan(w_rad) else f"w = {np.degrees(w_rad):.3g}°"
 
 
 def _label_axes(axes: Axes, scene: Scene) -> None:
-    """Label the boards and their w on the left, their results on the right, and the rounds."""
+    """Label the boards and their w on the left, their results on the right, and the ticks."""
     epochs, row, names = scene.epochs, scene.row, _names(scene)
     for board in np.flatnonzero(epochs.members[row]).tolist():
         enabled = epochs.enabled[row, board]
@@ -320,19 +348,21 @@ def _label_axes(axes: Axes, scene: Scene) -> None:
     axes.tick_params(axis="both", length=0.0)
     for side in ("left", "bottom"):
         axes.spines[side].set_visible(False)
-    rounds = range(scene.rounds + 1)
-    step = 1 + scene.rounds // (10 if scene.dense else 16)
-    labelled = list(rounds[::step])
-    labels = [f"{round_}\n{scene.first_tick + round_}" for round_ in labelled]
-    labels[0] = f"round 0\ntick {scene.first_tick}"
+    columns = range(scene.ticks + 1)
+    step = 1 + scene.ticks // (10 if scene.dense or scene.own_timers else 16)
+    labelled = list(columns[::step])
+    labels = [f"tick {scene.first_tick}", *(str(scene.first_tick + each) for each in labelled[1:])]
+    if not scene.own_timers:
+        rounds = ["round 0", *labelled[1:]]
+        labels = [f"{round_}\n{tick}" for round_, tick in zip(rounds, labels, strict=True)]
     axes.set_xticks(labelled, labels)
-    for round_ in rounds:
-        axes.axvline(round_, color="0.93", linewidth=0.6, zorder=-1)
+    for column in columns:
+        axes.axvline(column, color="0.93", linewidth=0.6, zorder=-1)
 
 
 def _legend(scene: Scene) -> list[Line2D]:
     """Return legend entries for the arrows and markers that occur in the diagram."""
-    rounds = slice(scene.first_row, scene.first_row + scene.rounds)
+    rounds = slice(scene.first_row, scene.first_row + scene.ticks)
     used = {
         int(delivery)
         for link in scene.recording.links.values()

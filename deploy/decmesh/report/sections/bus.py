@@ -5,10 +5,10 @@ from collections.abc import Iterator, Sequence
 from decmesh.metrics.network.bus import BusLineSummary, BusLinkSummary, bus_lines
 from decmesh.recording.bus_history import BusHistory
 from decmesh.report.charts.bus import LINKS_SHOWN_MAX, TICKS_SHOWN_MAX, bus_load, bus_timeline
+from decmesh.report.epoch_choice import Occurrence, chosen_elections, occurrences
 from decmesh.report.page import Block, Section
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, by_leg, remarks
-from decmesh.report.sections.motion_and_elections import shown_epoch
 from decmesh.report.sections.run_table import NONE, run_table
 from decmesh.scenario.line_text import LINES_NAMED_MAX
 
@@ -40,7 +40,9 @@ def bus(runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None) -> I
         lines = [(run, _line_cells(line)) for run in with_bus for line in buses[run].lines]
         reading = "Only frames on the same line compete. The peak is that of any 100 ms."
         blocks.append(run_table(runs, "Lines", reading, LINE_HEADER, lines, last_is_text=True))
-    blocks += _elections(with_bus, pictures, epoch)
+    chosen = {run: chosen_elections(by_leg([run])[0], epoch) for run in with_bus}
+    for occurrence in occurrences(chosen):
+        blocks += _elections(pictures, occurrence)
     blocks.append(
         run_table(
             runs,
@@ -59,17 +61,16 @@ def bus(runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None) -> I
     yield Section("bus", "Bus", blocks)
 
 
-def _elections(with_bus: list[ReportedRun], pictures: Pictures, epoch: int | None) -> list[Block]:
+def _elections(pictures: Pictures, occurrence: Occurrence) -> list[Block]:
     votes = {
-        run.number: range(scene.first_tick, scene.first_tick + scene.rounds)
-        for run in with_bus
-        if (scene := shown_epoch(by_leg([run])[0], epoch)) is not None
+        run: range(scene.first_tick, scene.first_tick + scene.ticks)
+        for run, scene in occurrence.scenes.items()
     }
     figures = pictures.add_per_run(
-        "bus-election",
-        [run for run in with_bus if run.number in votes],
-        lambda run: bus_timeline(run.recording, _history(run), votes[run.number]),
-        title="One election on the bus",
+        f"bus-election{occurrence.file_suffix}",
+        [*votes],
+        lambda run: bus_timeline(run.recording, _history(run), votes[run]),
+        title=f"One election on the bus{occurrence.title_suffix}",
         reading=(
             "Each bar is a transmission; links are in order of priority, and a step board has one "
             "row for all its neighbours on a line. Grey lines separate the "

@@ -295,3 +295,9 @@ def test_runs_are_labelled_by_their_differences(traits: list[Trait], names: list
 
 def test_runs_of_different_scenarios_are_named_as_in_the_tables():
     assert run_labels([Trait("scenario", ["paper", "st"])], ["raftrun", "st"]) == ["raftrun", "st"]
+
+
+def test_the_timer_labels_runs_whose_rounds_follow_it() -> None:
+    runs = [recording(run("paper", SHORT, f"election.timer={t}")) for t in ("plant", "gossip")]
+    labels = run_labels(differences(runs), ["a", "b"])
+    assert labels == ["election.timer plant (a)", "election.timer gossip (b)"]
