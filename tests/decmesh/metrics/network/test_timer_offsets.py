@@ -13,7 +13,6 @@ from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.network.timer_forecast import TimerForecast
 from decmesh.tolerance.explanation.hardware_errors import HardwareErrors
 from decmesh.tolerance.plans.start_times import round_starts
-from tests.commands import decmesh
 from tests.decmesh import recordings
 
 GOSSIP = "election.timer=gossip"
@@ -53,6 +52,13 @@ def test_a_cut_excuses_the_failures_of_timers_that_work_without_it(settings):
     run = analysis(CUT, *settings)
     assert run.failed_elections >= 7
     assert not run.has_unprovoked_election_failures
+
+
+def test_loss_is_not_blamed_for_a_member_that_left():
+    unplug = 'event=[{at_s=0.001, do="unplug", joint="hip", duration_s=0.02}]'
+    run = analysis(GOSSIP, unplug, "link.loss=0.01", "board.knee.initial_deg=20")
+    assert "hip" in run.election_failures.text
+    assert "loss" not in run.election_failures.text
 
 
 def test_the_remedy_works():
@@ -95,12 +101,3 @@ def test_drift_beyond_the_follow_up_fails_only_a_test_and_can_be_allowed():
     assert run.status == "pass"
     assert [each.kind for each in tested.counted(tested.test_gate(()))] == ["failed-elections"]
     assert not tested.counted(tested.test_gate(["failed-elections"]))
-
-
-@pytest.mark.slow
-def test_free_timers_fail_a_claim_on_unplugged_boards(tmp_path):
-    settings = "election.timer=free", "run.duration_s=1", "tolerate.unplug=20ms"
-    options = [f"--set={each}" for each in settings]
-    done = decmesh("test", "paper", *options, "--workers=1", cwd=tmp_path)
-    assert done.returncode
-    assert "free timers were too far apart" in " ".join(done.stdout.split())

@@ -71,6 +71,15 @@ def test_a_plan_that_fails_in_a_plain_run_fails_and_so_does_its_finding(tmp_path
                 assert run_fails(subject, plan._replace(length=shown.length), tmp_path)
 
 
+@pytest.mark.parametrize(("timer", "kinds"), [("free", ["failed-elections"]), ("gossip", [])])
+def test_a_plug_fails_the_elections_of_free_timers(tmp_path, timer, kinds):
+    settings = "run.duration_s=0.5", f"election.timer={timer}", "election.rounds=6"
+    with running(tmp_path, *settings) as (subject, runner):
+        *_, hip = (each for each in outage_targets(subject.scenario) if each.kind == "unplug")
+        (outcome,) = runner.run([Plan((Fault(hip, 120, 20),))])
+        assert [problem.kind for problem in outcome.problems] == kinds
+
+
 def test_a_failure_under_loss_counts_after_the_end_of_the_scenario(tmp_path):
     with running(tmp_path, "run.duration_s=0.02") as (_, runner):
         (outcome,) = runner.run([Plan(loss=0.95)])
