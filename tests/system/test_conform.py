@@ -100,6 +100,7 @@ def test_error_output_of_a_failing_program_is_quoted() -> None:
         (("x", "--joint", "toe"), "ankle, knee, hip"),
         (("x", "--joint", "hip", "--role", "large"), "smallest, standing, whole"),
         (("x", "--joint", "hip", "--set", "run.mode=realtime"), "lockstep"),
+        (("x", "--joint", "hip", "--set", "election.timer=gossip"), "--set election.timer=plant"),
     ],
 )
 def test_invalid_arguments_are_reported_in_one_line(argv: tuple[str, ...], line: str) -> None:
