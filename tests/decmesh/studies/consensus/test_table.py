@@ -13,7 +13,7 @@ from decmesh.studies.consensus.network import BatchResult
 from decmesh.studies.consensus.precision import lower_bound_notes, lower_bound_text
 from decmesh.studies.consensus.process_reports import Ballots, Votes
 from decmesh.studies.consensus.run import Quantiles, Rates, records, rows
-from decmesh.studies.consensus.table import consensus_table, legend
+from decmesh.studies.consensus.table import consensus_table, legend_lines
 from tests.decmesh.studies.consensus.test_comparison import case, row
 
 REFERENCE = Path(__file__).parents[4] / "deploy/docs/reference/elections.md"
@@ -91,7 +91,7 @@ def test_the_printed_rounds_remove_every_bound_of_max_consensus(seed):
 @pytest.mark.parametrize("protocol", ["event-triggered", "quorum"])
 def test_no_rounds_are_promised_for_another_protocol(protocol):
     found = [row(loss=0.5, protocol=protocol)]
-    text = " ".join(legend(found, consensus_table(found)))
+    text = " ".join(legend_lines(found, consensus_table(found)))
     assert ">: " in text
     assert "--rounds" not in text
     assert ("repeats" in text, "quorum" in text) == (protocol != "quorum", protocol == "quorum")
@@ -116,7 +116,7 @@ def test_a_comparison_of_processes_fits_80_columns_with_whole_names(label, unopp
     assert natural_width(table) <= 80
     assert printed["protocol"][1].replace("\n", "") == label
     assert ("several winners" in printed) == ("no winner" in printed) == (not unopposed)
-    assert ("omitted" in " ".join(legend([first], table))) == bool(unopposed)
+    assert ("omitted" in " ".join(legend_lines([first], table))) == bool(unopposed)
 
 
 def test_thirteen_columns_are_appended_and_the_reference_lists_all():
