@@ -137,6 +137,7 @@ LIMITS = {
 }
 """For each row, its cases: a pattern of the error, a scenario and its settings."""
 COMMAND_FEATURES = {
+    "Own timers": [("election.timer", "election.timer=gossip")],
     "Realtime": [("realtime|lockstep", REALTIME)],
     "Realtime recording": [("is a realtime run",)],
     "`bus.per`": [("per groups the cables",)],
