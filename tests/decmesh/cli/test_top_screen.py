@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from rich.console import Console
 
 from decmesh.cli.top_screen import TopScreen
+from decmesh.launch.status_counters import ROUTINE
 from decmesh.live.live_timeline import NO_SPOOL, ElectionTotals
 from plant_server.session.status import status
 from plant_server.session.watch import PlantWatch
@@ -96,3 +97,20 @@ def test_two_legs_with_faults_on_all_links_need_no_scrolling(robot):
         "all other links: loss 20 %",
         "press q to quit",
     ]
+
+
+def test_twelve_modules_with_loss_and_an_unplugged_board_need_no_scrolling(robot):
+    counters = dict.fromkeys((*ROUTINE, "refused_tick", "refused_incarnation"), 1000)
+    usual = replace(robot.boards[0], state="reconstructing", incarnation=1, counters=counters)
+    boards = [
+        replace(usual, joint=f"j{n}", enabled=n == 2, torque_nm=-100.0 - n) for n in range(1, 13)
+    ]
+    absent = replace(boards[8], state="absent", incarnation=0, torque_nm=None, counters={})
+    boards[8] = absent
+    boards.append(replace(absent, joint="top", socket=True, module=None))
+    joints = [board.joint for board in boards]
+    robot = replace(robot, boards=boards, sides=[joints[:8], joints[9:12]])
+    lines = shown(robot, [ElectionTotals("", 5, CONSENSUS)])
+    assert lines[-1] == "press q to quit"
+    assert lines[6] == "j2 1 reconstructing * -102.00 j9 - absent -"
+    assert set(joints) <= set(" ".join(lines[5:12]).split())
