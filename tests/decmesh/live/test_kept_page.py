@@ -1,0 +1,80 @@
+"""`decmesh live --keep-running` shows one plant after another at one URL."""
+
+import os
+import signal
+import subprocess
+import sys
+from contextlib import contextmanager
+from types import SimpleNamespace
+
+import pytest
+
+from decmesh.launch.folders import CLAIM
+from decmesh.launch.processes import SPOOL
+from decmesh.live.lifecycle import WRITING, _show_result
+from decmesh.recording.files import MCAP
+from protocol.process.exit_codes import ExitCode
+from tests.commands import decmesh
+from tests.decmesh.live.pages import NEEDS_BROWSER, Page
+
+UNUSED_PID = 2**31 - 1
+
+
+def notice(folder, pid, next_robots=()):
+    server, robots = SimpleNamespace(), SimpleNamespace(unseen=lambda: next_robots)
+    (folder / CLAIM).touch()
+    _show_result(server, {"run": str(folder), "pid": pid}, robots)
+    return server.page_source.message
+
+
+def test_the_recording_of_a_killed_plant_is_not_awaited(tmp_path):
+    (tmp_path / SPOOL).touch()
+    assert notice(tmp_path, UNUSED_PID).endswith(f"decmesh recover {tmp_path / SPOOL}")
+
+
+def test_the_next_plant_ends_the_wait_for_a_recording(tmp_path):
+    assert notice(tmp_path, os.getpid(), [{}]) == WRITING
+
+
+def test_an_unreadable_recording_is_reported_in_the_page(tmp_path):
+    (tmp_path / MCAP).write_bytes(b"damaged")
+    assert MCAP in notice(tmp_path, os.getpid())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("other", ["--foxglove", "before"])
+def test_conflicting_arguments_are_named(other):
+    result = decmesh("live", "--keep-running", other)
+    assert result.returncode == ExitCode.BAD_INPUT
+    assert other in result.stderr
+
+
+@contextmanager
+def started(*arguments):
+    command = [sys.executable, "-m", "decmesh", *arguments]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+@pytest.mark.slow
+@NEEDS_BROWSER
+def test_an_open_page_shows_another_body_after_a_killed_plant(browser, tmp_path, monkeypatch):
+    monkeypatch.setenv("BROWSER", "true")
+    name, page = f"kept{os.getpid()}", Page(browser)
+    with started("live", "--keep-running", "--rig", name) as server:
+        browser.open(server.stdout.readline().strip(), 1280, 800)
+        try:
+            page.wait_for("#notice", name)
+            for scenario, joint in (("paper", "knee"), ("chain", "j3")):
+                with started(
+                    "plant", scenario, f"--set=rig.name={name}", "--out", tmp_path / joint
+                ):
+                    page.wait_for(".boards", joint)
+                page.wait_for("#notice", "No recording")
+        finally:
+            browser.open("about:blank", 1280)
+        server.send_signal(signal.SIGINT)
+        assert server.wait(120.0) == 128 + signal.SIGINT
