@@ -1,6 +1,7 @@
 """The time plots of the live page, for running robots and recordings.
 
 A point is a list: the time in s, then the values of all lines, plot by plot. None means unknown.
+Every board has a line in the data, and `page/line_choice.js` chooses those to draw.
 """
 
 from collections.abc import Sequence
@@ -16,19 +17,14 @@ Point = list[float | None]
 
 
 def plotted_indices(count: int) -> list[int]:
-    """Return the indices of the items that get a line: all, or an evenly spaced subset."""
+    """Return the indices of the bus lines to plot: all, or an evenly spaced subset."""
     lines = min(count, LINES_MAX)
     return sorted({round(index * (count - 1) / max(lines - 1, 1)) for index in range(lines)})
 
 
-def plotted_boards(count: int, *, two_legs: bool) -> list[int]:
-    """Return the boards that get a line. Holders get none."""
-    return plotted_indices(len(CHAIN_JOINTS) if two_legs else count)
-
-
 def plotted_segments(count: int, *, two_legs: bool) -> list[int]:
     """Return the segments that get a line. Two legs share the trunk, so it gets one."""
-    return plotted_indices(len(CHAIN_JOINTS) - 1 if two_legs else count)
+    return list(range(len(CHAIN_JOINTS) - 1 if two_legs else count))
 
 
 def leg_setups(*, two_legs: bool) -> list[dict[str, Any]]:
@@ -53,15 +49,16 @@ def curves(
     if two_legs:
         segments, joints = [*map(_segment_label, segments)], [*map(_short, joints)]
         links = [(_short(sender), _short(receiver)) for sender, receiver in links]
-    boards = [joints[index] for index in plotted_boards(len(joints), two_legs=two_legs)]
+    boards = tuple(range(len(joints)))
+    holders = boards[len(CHAIN_JOINTS) :] if two_legs else ()
     lines = plotted_segments(len(segments), two_legs=two_legs)
     plots = [
-        Curves("Segment angles", "°", [segments[index] for index in lines]),
-        Curves("Control errors", "°", boards),
-        Curves("Joint torques", "N m", boards),
+        Curves("Segment angles", "°", [segments[index] for index in lines], tuple(lines)),
+        Curves("Control errors", "°", list(joints), boards, holders),
+        Curves("Joint torques", "N m", list(joints), boards, holders),
     ]
     if in_realtime:
-        plots.append(Curves("Deadlines missed", "%", boards))
+        plots.append(Curves("Deadlines missed", "%", list(joints), boards, holders))
     elif len(links) > LINES_MAX:  # A subset would hide a fault on any other link.
         plots.append(Curves("Frame loss", "%", ["worst link", "mean of all links"]))
     else:
@@ -102,12 +99,12 @@ def mcu_boards(scenario: Scenario) -> list[int]:
 def timeline_setup(scenario: Scenario) -> dict[str, Any]:
     """Describe the parts of the timeline that depend on the scenario."""
     election, emulated = scenario.election, mcu_boards(scenario)
-    names = [scenario.joints[emulated[index]] for index in plotted_indices(len(emulated))]
+    names = [scenario.joints[board] for board in emulated]
     return {
         "joints": scenario.joints,
         "elections": election.enabled,
         "period_ticks": election.period_ticks,
         "own_timers": election.has_own_timers,
         "rounds": election.rounds,
-        "mcu": Curves("MCU load", "%", names) if names else None,
+        "mcu": Curves("MCU load", "%", names, tuple(emulated)) if names else None,
     }
