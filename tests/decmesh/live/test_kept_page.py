@@ -1,6 +1,7 @@
 """`decmesh live --keep-running` shows one plant after another at one URL."""
 
 import os
+import shlex
 import signal
 import subprocess
 import sys
@@ -16,6 +17,7 @@ from decmesh.recording.files import MCAP
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.decmesh.live.pages import NEEDS_BROWSER, Page
+from tests.system.rig import eventually, has_ticks
 
 UNUSED_PID = 2**31 - 1
 
@@ -29,7 +31,7 @@ def notice(folder, pid, next_robots=()):
 
 def test_the_recording_of_a_killed_plant_is_not_awaited(tmp_path):
     (tmp_path / SPOOL).touch()
-    assert notice(tmp_path, UNUSED_PID).endswith(f"decmesh recover {tmp_path / SPOOL}")
+    assert notice(tmp_path, UNUSED_PID).endswith("No recording was written.")
 
 
 def test_the_next_plant_ends_the_wait_for_a_recording(tmp_path):
@@ -57,6 +59,16 @@ def started(*arguments):
             yield process
         finally:
             process.kill()
+
+
+@pytest.mark.slow
+def test_the_offered_command_recovers_a_killed_run(tmp_path):
+    folder = tmp_path / "killed run"
+    with started("run", "paper", "--pace=0.1", "--out", folder):
+        eventually(lambda: has_ticks(folder / SPOOL, 10))
+    arguments = shlex.split(notice(folder, UNUSED_PID).partition("run: decmesh ")[2])
+    assert decmesh(*arguments).returncode == ExitCode.OK
+    assert (folder / MCAP).exists()
 
 
 @pytest.mark.slow
