@@ -45,6 +45,7 @@ from tests.bench import (
     study_cpu,
     ticks,
     time_to_answer,
+    time_to_verdict,
     timers,
     trial_cost,
     turning,
@@ -89,6 +90,7 @@ GROUPS = {
     "reading": reading.group,
     "commands": commands.times,
     "recorded": recorded_commands.group,
+    "verdict": time_to_verdict.group,
     "own-code": own_code.group,
     "signals": signals.group,
     "batches": commands.batches,
@@ -105,6 +107,7 @@ GROUPS = {
 ON_REQUEST = {
     "chains",
     "recorded",
+    "verdict",
     "own-code",
     "signals",
     "batches",

@@ -3,6 +3,7 @@
 The baseline of the goals is commit 20d8dfe, which has no tick loop in C.
 """
 
+import os
 import re
 import resource
 import shutil
@@ -87,7 +88,18 @@ class Checkout:
                 self._wait(process)
             return {"peak_mb": peak_mb.result(), "seconds": time.perf_counter() - began}
 
-    def _start(self, command: str) -> subprocess.Popen[str]:
+    def in_terminal(self, command: str) -> Figures:
+        """Measure a command in a pseudo-terminal: its end, its verdict and its peak memory."""
+        screen, terminal = os.openpty()
+        with self._start(command, terminal) as process, ThreadPoolExecutor(1) as pool:
+            os.close(terminal)
+            began, peak_mb = time.perf_counter(), pool.submit(_peak_mb, process)
+            verdict_s = _verdict_time_s(screen) - began
+            self._wait(process)
+            elapsed_s = time.perf_counter() - began
+        return {"seconds": elapsed_s, "verdict_s": verdict_s, "peak_mb": peak_mb.result()}
+
+    def _start(self, command: str, terminal: int | None = None) -> subprocess.Popen[str]:
         name, *arguments = command.split()
         if name in OUTPUTS:
             output = self.folder / OUTPUTS[name]
@@ -99,8 +111,8 @@ class Checkout:
             return subprocess.Popen(
                 [*headless, *self._variables, self._executable, name, *arguments],
                 cwd=self.folder,
-                stdout=subprocess.PIPE,
-                stderr=log,
+                stdout=subprocess.PIPE if terminal is None else terminal,
+                stderr=log if terminal is None else terminal,
                 text=True,
             )
 
@@ -172,6 +184,18 @@ def checkouts_of(settings: Settings) -> dict[str, Checkout]:
 def _children_cpu_s() -> float:
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
     return usage.ru_utime + usage.ru_stime
+
+
+def _verdict_time_s(screen: int) -> float:
+    """Read a pseudo-terminal to its end, close it, and return the time of the verdict."""
+    time_s, line = None, b""
+    with os.fdopen(screen, "rb") as lines, suppress(OSError):  # A terminal ends with EIO.
+        for line in lines:
+            if b"Verdict" in line:
+                time_s = time.perf_counter()
+    if time_s is None:
+        raise ChildFailedError(f"no verdict; the last line is {line!r}")
+    return time_s
 
 
 def _peak_mb(process: subprocess.Popen[str]) -> float:

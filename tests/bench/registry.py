@@ -116,6 +116,8 @@ KINDS = {
     "scenarios": Kind("scenarios", 0),
     "outcomes_crc": Kind("checksum of the outcomes, equal to the baseline's", 0),
     "shown_share": Kind("share of it until 80 % of the failing rows are shown (goal: 0.03)", 3),
+    "verdict_s": Kind("until the verdict, s", 3),
+    "verdict_ratio": Kind("end over verdict (goal: at least 2.5)", 2, more_is_better=True),
     "ratio": Kind("ratio", 2, more_is_better=True),
     "ring_ratio": Kind("CPU time per tick, ring over chain (goal: at most 2)", 2),
     "resident_mb": Kind("resident, MB", 1),

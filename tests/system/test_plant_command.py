@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from decmesh.launch import rigs
+from plant_server.spool.spool import read_spool
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.docs.documents import ROOT
@@ -138,3 +139,12 @@ def test_a_chosen_port_that_is_in_use_is_an_error(rig: Rig) -> None:
     second = start_plant(rig)
     assert second.wait(TIMEOUT_S) == ExitCode.NO_NETWORK
     assert str(rig.scenario.rig.base_port) in output_of(second)
+
+
+@pytest.mark.slow
+def test_no_mcap_keeps_the_spool_with_its_judgement(rig: Rig, tmp_path: Path) -> None:
+    plant = start_plant(rig, "--duration=0.1", "--no-mcap", "--allow=lost-event", "--out=out")
+    start_boards(rig)
+    assert plant.wait(TIMEOUT_S) == ExitCode.OK
+    assert not (tmp_path / "out/run.mcap").exists()
+    assert read_spool(tmp_path / "out/run.spool").facts["judging"]["allow"] == ["lost-event"]

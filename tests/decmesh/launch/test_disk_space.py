@@ -37,3 +37,13 @@ def test_the_spool_counts_towards_the_required_space(tmp_path, monkeypatch):
         "warnings"
     ]
     assert "disk space" in warning
+
+
+def test_without_mcap_only_the_spool_needs_space(tmp_path, monkeypatch):
+    scenario = load("paper")
+    size = expected_size(scenario, mcap=False)
+    disk = SimpleNamespace(free=expected_size(scenario).spool_bytes)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _path: disk)
+    assert space_warnings(size, tmp_path) == []
+    disk.free -= 1
+    assert "disk space" in space_warnings(size, tmp_path)[0]

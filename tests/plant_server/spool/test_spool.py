@@ -427,3 +427,37 @@ def test_an_existing_recording_is_never_overwritten(tmp_path: Path) -> None:
     with pytest.raises(FileExistsError):
         SpoolWriter(path, SCENARIO)
     assert path.read_bytes() == before
+
+
+@pytest.mark.parametrize("part_records", [1, 256])
+def test_appended_facts_keep_the_outcome(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, part_records: int
+) -> None:
+    monkeypatch.setattr(spool, "PART_RECORDS", part_records)
+    write(path := tmp_path / "run.spool", records(5))
+    before = read_spool(path)
+    spool.append_facts(path, {"late": 1})
+    assert before.complete
+    assert read_spool(path) == before._replace(facts=before.facts | {"late": 1})
+
+
+@pytest.mark.parametrize("free_bytes", [0, 5, 12, 100])
+def test_appended_facts_replace_a_truncated_chunk(tmp_path: Path, free_bytes: int) -> None:
+    write(path := tmp_path / "run.spool", records(5))
+    before = read_spool(path)
+    with file_size_limit(path, free_bytes), pytest.raises(OSError, match="too large"):
+        spool.append_facts(path, {"lost": "x" * 200})
+    assert read_spool(path) == before
+    spool.append_facts(path, {"late": 1})
+    assert read_spool(path) == before._replace(facts=before.facts | {"late": 1})
+    assert b"xxxx" not in path.read_bytes()
+
+
+def test_appending_never_discards_the_chunks_after_a_damaged_one(tmp_path: Path) -> None:
+    write(path := tmp_path / "run.spool", records(5))
+    spool.append_facts(path, {"first": 1})
+    spool.append_facts(path, {"second": 2})
+    path.write_bytes(damaged := path.read_bytes().replace(b'"first"', b'"wrong"'))
+    with pytest.raises(OSError, match="damaged"):
+        spool.append_facts(path, {"third": 3})
+    assert path.read_bytes() == damaged
