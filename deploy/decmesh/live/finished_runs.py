@@ -112,7 +112,7 @@ class FinishedRuns:
     def scenario(self, request: Request) -> dict[str, str | list[str]]:
         """Return a run as the text of a scenario file, with its caveats. Raises `FailedError`."""
         saved = saved_scenario(self._selected(request)[0])
-        return {"text": saved.text, "caveats": [*saved.deviations, *saved.needs]}
+        return {"text": saved.text, "caveats": [*saved.deviations, *saved.notes]}
 
     def again(self, _request: Request) -> dict[str, str]:
         """Start the run again, once however many pages request it. Raises ValueError."""
