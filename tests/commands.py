@@ -16,6 +16,7 @@ from pathlib import Path
 from tempfile import TemporaryFile
 
 from tests import fork_server, forks
+from tests.interruptions import install_interruption
 
 PRELOADED = (
     "zenoh", "typer", "decmesh.report.compose", "decmesh.metrics.results",
@@ -87,6 +88,7 @@ def _serve(requests: socket.socket) -> None:
     request = fork_server.serve(requests)
     forks.policy.may_fork = request["may_fork"]
     sys.argv = request["command"][2:]
+    install_interruption()
     try:
         import_module("decmesh.__main__").main()
     except SystemExit as system_exit:

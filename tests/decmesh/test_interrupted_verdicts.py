@@ -1,0 +1,104 @@
+"""No command reports a pass if it is interrupted before its evidence is complete."""
+
+import re
+import shlex
+from pathlib import Path
+from typing import NamedTuple
+
+import pytest
+
+from decmesh.cli.study_runner import open_study
+from decmesh.studies.study.row_judgement import STATUS, study_status
+from protocol.process.exit_codes import ExitCode
+from protocol.process.shell import quote_path
+from protocol.process.stop_signals import StoppedError
+from tests.commands import decmesh
+from tests.decmesh.emulation import needs_linux
+from tests.interruptions import interrupting
+
+ROBOT = """
+extends = "paper"
+run.duration_s = 3
+event = [{at_s = 2.8, do = "loss", loss = 0.01, duration_s = 0.01}]
+"""
+"""It passes, but only after a follow-up."""
+CLAIM = 'extends = "paper"\nrun.duration_s = 3\ntolerate.loss = "1%"\n'
+FOLLOW_UP = "decmesh.metrics.analysis.simulate_follow_up"
+RESULT = "decmesh.sweep.journal.Journal.write"
+BATCH = "decmesh.studies.study.run.Study.run"
+LAUNCH = "decmesh.cli.recorded_run.run_scenario"
+VERIFICATION = "decmesh.tuning.standing.Verification.__init__"
+REPLAY = "decmesh.recording.replay.verification.regenerate"
+CLAUSE = "decmesh.conformance.suite.ConformanceSuite._check"
+STUDY = "study robot.toml --workers 1 --strict --measure energy_j --vary board.hip.link.mass_kg="
+SEARCH = f"{STUDY}30:31 --optimise energy_j --samples 20"
+ROOT = Path(__file__).parents[2]
+URDF = ROOT / "deploy/examples/small.urdf"
+RECORDING = ROOT / "tests/compatibility/recordings/40ebc62/elections"
+IN_TEXT = r"^Verdict:? +INCONCLUSIVE"
+IN_JSON = r'^  "status": "inconclusive"'
+NOTHING = r"\A\Z"
+
+
+class Case(NamedTuple):
+    command: str
+    function: str
+    call: int
+    """The call of the function before which Ctrl-C arrives, from 1."""
+    output: str
+    """A pattern that the standard output must contain."""
+
+
+CASES = {
+    "study-follow-up": Case(f"{STUDY}30,31", FOLLOW_UP, 2, IN_TEXT),
+    "study-failure": Case(f"{STUDY}300,30", RESULT, 2, r"^Verdict: FAIL"),
+    "optimise-between-batches": Case(f"{SEARCH} --json", BATCH, 2, IN_JSON),
+    "run-follow-up": Case("run robot.toml --twin --strict", FOLLOW_UP, 1, NOTHING),
+    "paper": Case("paper --twin --set run.duration_s=3", LAUNCH, 2, IN_TEXT),
+    "test-follow-up": Case("test robot.toml --workers 1 --json", FOLLOW_UP, 1, IN_JSON),
+    "test-claim": Case("test claim.toml --workers 1", RESULT, 4, r"^INCONCLUSIVE:"),
+    "stress": Case("stress claim.toml --workers 1 --tolerate loss=1%", RESULT, 4, "unconfirmed"),
+    "explain-follow-up": Case("explain robot.toml", FOLLOW_UP, 1, NOTHING),
+    "new": Case("new --out new.toml", VERIFICATION, 1, NOTHING),
+    "import": Case(f"import {quote_path(URDF)} --out new.toml", VERIFICATION, 1, NOTHING),
+    "tune": Case("tune robot.toml", "decmesh.tuning.lookahead.Lookahead.evaluate", 2, NOTHING),
+    "replay": Case(f"replay {quote_path(RECORDING)}", REPLAY, 1, NOTHING),
+    "conform": Case("conform true --joint hip --json", CLAUSE, 1, NOTHING),
+    "check": Case("check paper --json", "decmesh.stability.stability._margins", 1, NOTHING),
+    "doctor": Case("doctor", "decmesh.cli.doctor_checks.clock", 1, NOTHING),
+}
+
+
+@needs_linux("the fork server")
+@pytest.mark.slow
+@pytest.mark.parametrize("case", CASES.values(), ids=CASES)
+def test_an_interrupted_command_does_not_pass(case, tmp_path):
+    (tmp_path / "robot.toml").write_text(ROBOT)
+    (tmp_path / "claim.toml").write_text(CLAIM)
+    environment = interrupting(case.function, case.call)
+    done = decmesh(*shlex.split(case.command), cwd=tmp_path, env=environment)
+    assert done.returncode == ExitCode.STOPPED, done.stderr
+    assert "Traceback" not in done.stderr
+    assert re.search(case.output, done.stdout, re.MULTILINE), done.stdout
+
+
+def test_a_stop_outside_a_run_leaves_a_study_incomplete(tmp_path):
+    with open_study("paper", [], tmp_path, "study", runs=1, workers=1) as study:
+        raise StoppedError
+    assert not study.complete
+
+
+@pytest.mark.parametrize(
+    ("runs", "stopped", "optimising", "expected"),
+    [
+        (["pass"], False, False, "pass"),
+        (["pass"], False, True, "pass"),
+        (["fail"], False, True, "fail"),
+        (["pass"], True, False, "inconclusive"),
+        (["pass", "fail"], True, False, "fail"),
+        (["pass", "fail"], True, True, "inconclusive"),
+    ],
+)
+def test_only_a_failure_decides_a_stopped_study(runs, stopped, optimising, expected):
+    rows = [{STATUS: status} for status in runs]
+    assert study_status(rows, stopped=stopped, optimising=optimising) == expected
