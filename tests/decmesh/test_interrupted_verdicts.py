@@ -1,5 +1,6 @@
 """No command reports a pass if it is interrupted before its evidence is complete."""
 
+import json
 import re
 import shlex
 from pathlib import Path
@@ -52,7 +53,7 @@ class Case(NamedTuple):
 CASES = {
     "study-follow-up": Case(f"{STUDY}30,31", FOLLOW_UP, 2, IN_TEXT),
     "study-failure": Case(f"{STUDY}300,30", RESULT, 2, r"^Verdict: FAIL"),
-    "optimise-between-batches": Case(f"{SEARCH} --json", BATCH, 2, IN_JSON),
+    "optimise-between-batches": Case(SEARCH, BATCH, 2, IN_TEXT),
     "run-follow-up": Case("run robot.toml --twin --strict", FOLLOW_UP, 1, NOTHING),
     "paper": Case("paper --twin --set run.duration_s=3", LAUNCH, 2, IN_TEXT),
     "test-follow-up": Case("test robot.toml --workers 1 --json", FOLLOW_UP, 1, IN_JSON),
@@ -80,6 +81,17 @@ def test_an_interrupted_command_does_not_pass(case, tmp_path):
     assert done.returncode == ExitCode.STOPPED, done.stderr
     assert "Traceback" not in done.stderr
     assert re.search(case.output, done.stdout, re.MULTILINE), done.stdout
+
+
+@needs_linux("the fork server")
+@pytest.mark.slow
+def test_a_run_that_is_stopped_in_its_follow_up_is_recovered_with_its_options(tmp_path):
+    command = "run paper --twin --strict --set run.duration_s=3 --loss 20% --out out"
+    done = decmesh(*command.split(), cwd=tmp_path, env=interrupting(FOLLOW_UP, 1))
+    summary = tmp_path / "out/summary.json"
+    assert (done.returncode, summary.exists()) == (ExitCode.STOPPED, False)
+    decmesh("recover", "out", cwd=tmp_path)
+    assert json.loads(summary.read_text())["status"] == "fail"
 
 
 def test_a_stop_outside_a_run_leaves_a_study_incomplete(tmp_path):
