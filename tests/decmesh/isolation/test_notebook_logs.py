@@ -1,0 +1,91 @@
+"""In a notebook, a follow-up adds nothing to the log of a control law."""
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
+TICKS = 200
+NOTEBOOK = """
+import threading
+
+import decmesh
+
+threading.Thread(target=threading.Event().wait, daemon=True).start()  # As in a Jupyter kernel.
+CALLS = []
+
+
+class Law:
+    def __init__(self, config):
+        pass
+
+    def torque_nm(self, seen):
+        CALLS.append(seen.tick)
+        with open("hip.csv", "a") as file:
+            print(seen.tick, file=file)
+        load = seen.body.supported
+        feedback_nm = stiffness() * seen.controlled.rad + 20.0 * seen.rate_rad_s
+        return -(load.mass_kg * 9.81 * load.x_m + feedback_nm)
+
+
+settings = {
+    "board.hip.controller": Law,
+    "run.duration_s": 1,
+    "run.tick_ms": 5,
+    "require": ["fell == 0"],
+    "event": [{"at_s": 0.9, "do": "loss", "loss": 0.1}],
+}
+print(decmesh.run("paper", set=settings).status, len(CALLS))
+"""
+CACHE_AND_IPYTHON = """
+import functools, io, sys, types
+
+shell = sys.modules["IPython.core.interactiveshell"] = types.ModuleType("interactiveshell")
+shell.io_open = io.open
+
+
+def open(*arguments):
+    return shell.io_open(*arguments)
+
+
+@functools.cache
+def stiffness():
+    return 60.0
+"""
+"""A cell's `open` calls IPython's reference to `io.open`. The cache cannot be sent to a worker."""
+POOLED_LIBRARY = """
+from concurrent.futures import ThreadPoolExecutor
+
+POOL = ThreadPoolExecutor(1)
+
+
+def stiffness():
+    return POOL.submit(float, 60).result()
+"""
+
+
+def run_notebook(folder, first_cell):
+    """Return the status, the calls of the law in the kernel, and the rows of its log."""
+    (project := folder / "project").mkdir()
+    (project / "cells.py").write_text(first_cell + NOTEBOOK)
+    environment = os.environ | {"PYTHONPATH": str(folder / "site-packages")}
+    command = [sys.executable, "cells.py"]
+    status, calls = subprocess.check_output(
+        command, cwd=project, env=environment, text=True
+    ).split()
+    return status, int(calls), len((project / "hip.csv").read_text().splitlines())
+
+
+def test_a_follow_up_in_the_kernel_does_not_extend_the_log(tmp_path):
+    status, calls, rows = run_notebook(tmp_path, CACHE_AND_IPYTHON)
+    assert calls > TICKS
+    assert (status, rows) == ("pass", TICKS)
+
+
+def test_a_library_with_a_thread_pool_is_followed_up_outside_the_kernel(tmp_path):
+    (tmp_path / "site-packages").mkdir()
+    (tmp_path / "site-packages/pooled.py").write_text(POOLED_LIBRARY)
+    assert run_notebook(tmp_path, "from pooled import stiffness") == ("pass", TICKS, TICKS)
