@@ -27,7 +27,9 @@ PACKAGES = (*BOARD_PACKAGES, "plant_server", "decmesh")
 INTERFACE_FILES = ("__init__.py", "controller.py", "import_log.py", "packages.py")
 """The part of `decmesh` that every board gets: the interface of custom classes."""
 DATA_BYTES_MAX = 100_000_000
+PRIVATE_MODE = 0o600
 
+_READ_BITS = 0o444
 _FILE_NAME = re.compile(r"[\w./ -]{0,200}\w\.\w{1,12}")
 _DATA_SUFFIX = re.compile(
     r"\.(bin|cfg|csv|dat|h5|ini|json|mat|np[yz]|onnx|pickle|pkl|pth?|toml|tsv|txt|urdf|xml|ya?ml)$"
@@ -55,6 +57,8 @@ class CustomCode:
     def __init__(self, sources: Sequence[Source]) -> None:
         self.files: dict[str, bytes] = {}
         """File contents by path in the board's folder."""
+        self.modes: dict[str, int] = {}
+        """The mode of each file: others can read the copy only if they can read its source."""
         self.working_files: set[str] = set()
         """The data files that the code names in the working folder, whether included or not."""
         self.libraries: set[str] = set()
@@ -69,16 +73,17 @@ class CustomCode:
             self._add_module(module, Path(source.path), module_destination(source))
             self._follow(module, Path(source.path), required=False)  # Its parent packages.
 
-    def _add(self, destination: str, content: bytes) -> None:
+    def _add(self, destination: str, file: Path) -> None:
+        content, mode = file.read_bytes(), PRIVATE_MODE | (file.stat().st_mode & _READ_BITS)
+        self.modes[destination] = mode & self.modes.get(destination, mode)
         if self.files.setdefault(destination, content) != content:
             line = f"the controller and the election rule need different files as {destination}"
             raise FailedError(ExitCode.BAD_INPUT, f"{line}; rename one of them")
 
     def _add_module(self, module: str, file: Path, destination: str) -> None:
-        content = file.read_bytes()
-        self._add(destination, content)
+        self._add(destination, file)
         try:
-            nodes = list(ast.walk(ast.parse(content)))
+            nodes = list(ast.walk(ast.parse(self.files[destination])))
         except (SyntaxError, ValueError):
             self.warnings.append(f"{file} is not valid Python source; its imports are not included")
             return
@@ -147,7 +152,7 @@ class CustomCode:
             self.working_files.update(filter(os.path.isfile, paths))
             portable = [(file, target) for file, target in matches if _is_portable(file, target)]
             for file, target in portable:
-                self._add(target, file.read_bytes())
+                self._add(target, file)
             if not portable and (matches or _DATA_SUFFIX.search(name)):
                 reason = "is absolute, outside the project, private or too large"
                 self.warnings.append(
