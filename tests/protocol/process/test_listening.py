@@ -10,7 +10,15 @@ from protocol.process.addresses import ALL_ADDRESSES
 from protocol.process.listening import reachable
 from protocol.wire.wiring import rig_of
 
-HOSTS = {"pc": "127.0.0.1", "localhost": "127.0.0.1", "pi": "192.0.2.2", "lan": "192.0.2.1"}
+HOSTS = {
+    "pc": "127.0.0.1",
+    "localhost": "127.0.0.1",
+    "pi": "192.0.2.2",
+    "lan": "192.0.2.1",
+    "twice": "127.0.1.1",
+    "dual": "2001:db8::1",
+}
+SECOND_ADDRESSES = {"twice": "192.0.2.1", "dual": "127.0.1.1"}
 SECURED = "rig.security=mtls", "rig.keys=keys"
 
 
@@ -19,7 +27,17 @@ def hosts_file(monkeypatch):
     def resolve(host, port, **_):
         if host not in HOSTS:
             raise socket.gaierror(socket.EAI_NONAME, "unknown")
-        return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", (HOSTS[host], port))]
+        found = filter(None, (HOSTS[host], SECOND_ADDRESSES.get(host)))
+        return [
+            (
+                socket.AF_INET6 if ":" in ip else socket.AF_INET,
+                socket.SOCK_STREAM,
+                0,
+                "",
+                (ip, port),
+            )
+            for ip in found
+        ]
 
     def bind(_socket, address):
         if address[0] != HOSTS["pc"]:
@@ -35,6 +53,10 @@ def hosts_file(monkeypatch):
         ("rig.host=pc rig.board_host=pi", 0, "note"),
         ("rig.host=pc board.hip.host=switched-off", 0, "note"),
         ("rig.host=pc rig.board_host=pi rig.security=open", 0, "warning"),
+        ("rig.host=twice rig.board_host=pi", 0, "note"),
+        ("rig.host=twice rig.board_host=pi rig.security=open", 0, "warning"),
+        ("rig.host=twice rig.board_host=pc", 0, ""),
+        ("rig.host=dual rig.board_host=pi", 0, ""),
         ("rig.host=pc", 0, ""),
         ("rig.host=localhost rig.board_host=pi", 0, ""),
         ("rig.host=lan rig.board_host=pi", 0, ""),
