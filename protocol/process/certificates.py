@@ -43,6 +43,10 @@ def local_certificate_problem(folder: str, role: str) -> str | None:
         )
     except ssl.SSLCertVerificationError as error:
         return f"{pem}: {error.verify_message} according to this machine's clock; {REMEDY}"
+    except PermissionError:
+        return (
+            f"{pem}: cannot be read; run as its owner, or change the owner of {folder} with chown"
+        )
     except (ssl.SSLError, OSError) as error:
         return f"{pem}: invalid certificate or private key: {error.strerror or error}; {REMEDY}"
     if common_name != role:
