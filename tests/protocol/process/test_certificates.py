@@ -43,6 +43,16 @@ def test_certificate_outside_its_validity_period_is_reported(
     assert problem.startswith(f"{folder}/knee.pem: {message}")
 
 
+def test_an_unreadable_key_needs_another_owner_and_no_new_keys(tmp_path, monkeypatch):
+    def deny(*_arguments, **_options):
+        raise PermissionError
+
+    monkeypatch.setattr("ssl.SSLContext.load_cert_chain", deny)
+    problem = local_certificate_problem(str(write_keys(tmp_path / "keys")), "knee")
+    assert "chown" in problem
+    assert "decmesh keys" not in problem
+
+
 def test_error_names_the_missing_file(tmp_path: Path) -> None:
     folder = write_keys(tmp_path / "keys")
     assert str(local_certificate_problem(str(folder), "hip")).startswith(
