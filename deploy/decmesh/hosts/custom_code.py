@@ -74,7 +74,7 @@ class CustomCode:
             self._follow(module, Path(source.path), required=False)  # Its parent packages.
 
     def _add(self, destination: str, file: Path) -> None:
-        content, mode = file.read_bytes(), PRIVATE_MODE | (file.stat().st_mode & _READ_BITS)
+        content, mode = file.read_bytes(), _copy_mode(file, destination)
         self.modes[destination] = mode & self.modes.get(destination, mode)
         if self.files.setdefault(destination, content) != content:
             line = f"the controller and the election rule need different files as {destination}"
@@ -167,6 +167,15 @@ def _is_on_every_board(parts: Sequence[str]) -> bool:
     if parts[0] == "decmesh":
         return len(parts) == 1 or parts[1] in {"controller", *controller.__all__}
     return parts[0] in BOARD_PACKAGES
+
+
+def _copy_mode(file: Path, destination: str) -> int:
+    """Return the mode of a copy. A private subfolder of the project makes its files private."""
+    readers = file.stat().st_mode & _READ_BITS
+    for folder, copy in zip(file.parents, Path(destination).parents[:-1], strict=False):
+        if folder.name == copy.name:
+            readers &= folder.stat().st_mode << 2  # Aligns each search bit with its read bit.
+    return PRIVATE_MODE | readers
 
 
 def _is_portable(file: Path, target: str) -> bool:

@@ -18,7 +18,7 @@ from protocol.robot.scenario import ScenarioError
 from protocol.wire.access import ROLES
 
 SERVO = """
-FILES = "public.csv", "private.csv", "board.json"
+FILES = "public.csv", "private.csv", "board.json", "open/a.csv", "closed/a.csv"
 class Servo:
     def __init__(self, config): pass
     def torque_nm(self, seen): return 0.0
@@ -51,7 +51,12 @@ def test_only_keys_configurations_and_private_sources_are_private(tmp_path, monk
         "public.csv": 0o644,
         "private.csv": 0o600,
         "board.json": 0o644,
+        "open/a.csv": 0o644,
+        "closed/a.csv": 0o644,
     }
+    for name, mode in (("open", 0o755), ("closed", 0o700)):
+        Path(name).mkdir()
+        Path(name).chmod(mode)
     for name, mode in sources.items():
         Path(name).write_text(SERVO)
         Path(name).chmod(mode)
@@ -61,6 +66,8 @@ def test_only_keys_configurations_and_private_sources_are_private(tmp_path, monk
         "hip/controllers/service_servo.py": 0o644,
         "hip/public.csv": 0o644,
         "hip/private.csv": 0o600,
+        "hip/open/a.csv": 0o644,
+        "hip/closed/a.csv": 0o600,
         "hip/board.json": 0o600,
         "hip/keys/hip.pem": 0o600,
         "neck/modules/head.toml": 0o644,
