@@ -52,8 +52,8 @@ def test_the_program_gets_the_same_values_as_from_its_own_command_line(
 @pytest.mark.parametrize(
     ("command", "added"),
     [
-        ("plant", {"--duration", "--loss", "--delay", "--verbose", *RESULT_FLAGS}),
-        ("board", {"--rig"}),
+        ("plant", {"--duration", "--loss", "--delay", "--verbose", "--no-mcap", *RESULT_FLAGS}),
+        ("board", {"--rig", "--keep-running"}),
     ],
 )
 def test_a_command_has_all_flags_of_its_program(

@@ -38,7 +38,9 @@ class Remedy(NamedTuple):
 REMEDIES = {
     "delay": Remedy(f"{RUN} --delay 5ms", r"need (--set \S+)"),
     "few rounds": Remedy(
-        f"{RUN} --set election.rounds=1", r"use at least (\d+)", r"--set election.rounds=\1"
+        f"{RUN} --set election.rounds=1",
+        r"use at least (\d+)\b(?!, or a plug)",  # A free socket has its own note.
+        r"--set election.rounds=\1",
     ),
     "short period": Remedy(
         f"{RUN} --set election.rounds=2 --set election.period_s=0.002",
