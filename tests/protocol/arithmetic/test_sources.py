@@ -56,6 +56,7 @@ INTEGER_SUMS = {
     "module_agent/firmware/load_reporter.py": 1,
     "module_agent/firmware/realtime/mailbox.py": 1,
     "plant_server/session/telemetry.py": 1,
+    "plant_server/spool/chunks.py": 1,
     "protocol/robot/stimuli.py": 1,
     "protocol/robot/structure.py": 1,
     "protocol/wire/floods.py": 2,
