@@ -43,6 +43,12 @@ OUTCOME = Outcome(
 )
 
 
+@pytest.fixture(autouse=True)
+def _long_disk_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep a busy host from ending a recording."""
+    monkeypatch.setattr(chunks, "CLOSE_WITHIN_S", 60.0)
+
+
 def records(count: int, *, seed: int = 1) -> list[TickRecord]:
     """Return ticks from -2 with numbers of every magnitude, random answers and various events."""
     rng = random.Random(seed)
@@ -78,6 +84,12 @@ def eventually(condition: Callable[[], object]) -> None:
     while not condition():
         assert time.monotonic() < deadline, "timed out"
         time.sleep(0.001)
+
+
+def ticks_so_far(path: Path) -> list[TickRecord]:
+    """Read a spool whose writer may not have finished the first chunk."""
+    with path.open("rb") as file:
+        return read_spool(path).ticks if any(chunks.read_chunks(file)) else []
 
 
 @contextmanager
@@ -232,7 +244,7 @@ def test_a_run_that_was_killed_leaves_its_complete_chunks(
     for tick in ticks:
         writer.append(tick, None)
     # A tick is over 100 bytes, so at most four ticks wait for a chunk to fill.
-    eventually(lambda: path.stat().st_size and len(read_spool(path).ticks) >= len(ticks) - 4)
+    eventually(lambda: len(ticks_so_far(path)) >= len(ticks) - 4)
     assert not read_spool(path).complete
     writer.close(OUTCOME)
     assert read_spool(path).ticks == ticks
@@ -248,7 +260,7 @@ def test_a_partial_chunk_is_written_after_the_interval(
     with SpoolWriter(path, SCENARIO) as writer:
         for tick in records(3):
             writer.append(tick, None)
-        eventually(lambda: path.stat().st_size and read_spool(path).ticks == records(3))
+        eventually(lambda: ticks_so_far(path) == records(3))
     assert read_spool(path).outcome is None, "the writer was closed without an outcome"
 
 
@@ -256,25 +268,23 @@ def test_a_full_disk_is_logged_once_and_never_raises(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The control loop continues, and the data written before the error can be read."""
-    monkeypatch.setattr(spool, "CHUNK_BYTES", 400)
+    monkeypatch.setattr(spool, "CHUNK_BYTES", 1)
     path, logged, ticks = tmp_path / "run", list[str](), records(200)
     writer = SpoolWriter(path, SCENARIO, log=logged.append)
     for tick in ticks[:10]:
         writer.append(tick, None)
-    eventually(lambda: path.stat().st_size)
-    with file_size_limit(path, 2000):
-        for tick in ticks[10:100]:
-            writer.append(tick, None)
+    eventually(lambda: ticks_so_far(path) == ticks[:10])
+    with file_size_limit(path, 50):
+        writer.append(ticks[10], None)  # A second one might already find the error, and log it.
         eventually(lambda: writer.error)
     first = writer.error
-    for tick in ticks[100:]:
+    for tick in ticks[11:]:
         writer.append(tick, None)
     writer.close(OUTCOME)
-    assert logged == ["recording stopped at tick 98: File too large; the run continues"]
+    assert logged == ["recording stopped at tick 9: File too large; the run continues"]
     assert writer.error is first
     loaded = read_spool(path)
-    assert len(loaded.ticks) > 0
-    assert loaded.ticks == ticks[: len(loaded.ticks)]
+    assert loaded.ticks == ticks[:10]
     assert not loaded.complete, "nothing is written after an error, even with space"
 
 
@@ -339,7 +349,7 @@ def test_a_disk_that_is_far_too_slow_ends_the_recording(
     monkeypatch.setattr(chunks, "CLOSE_WITHIN_S", 0.01)
     logged: list[str] = []
     writer = SpoolWriter(tmp_path / "run", SCENARIO, log=logged.append)
-    writer.append(records(5)[0], None)
+    assert slow_disk.reached.wait(30.0)
     for tick in records(300):
         writer.append(tick, None)
     writer.close(OUTCOME)
@@ -358,7 +368,6 @@ def test_a_run_that_waits_for_the_disk_loses_no_record(
     monkeypatch.setattr(os, "fsync", lambda _file: time.sleep(0.005))
     monkeypatch.setattr(spool, "CHUNK_BYTES", 400)
     monkeypatch.setattr(chunks, "BACKLOG_BYTES_MAX", 5000)
-    monkeypatch.setattr(chunks, "CLOSE_WITHIN_S", 30.0)
     path, ticks = tmp_path / "run", records(300)
     writer = SpoolWriter(path, SCENARIO)
     for tick in ticks:
@@ -368,14 +377,14 @@ def test_a_run_that_waits_for_the_disk_loses_no_record(
     assert read_spool(path).ticks == ticks
 
 
-@pytest.mark.usefixtures("slow_disk")
 def test_waiting_for_a_stalled_disk_ends_the_recording(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, slow_disk: SlowDisk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(chunks, "BACKLOG_BYTES_MAX", 5000)
     monkeypatch.setattr(chunks, "CLOSE_WITHIN_S", 0.01)
     logged: list[str] = []
     with SpoolWriter(tmp_path / "run", SCENARIO, log=logged.append) as writer:
+        assert slow_disk.reached.wait(30.0)
         for tick in records(300):
             writer.append(tick, None)
             writer.wait_for_disk()
@@ -389,9 +398,9 @@ def test_closing_times_out_on_a_slow_disk(
     monkeypatch.setattr(chunks, "CLOSE_WITHIN_S", 0.01)
     logged: list[str] = []
     writer = SpoolWriter(tmp_path / "run", SCENARIO, log=logged.append)
+    assert slow_disk.reached.wait(30.0)  # After the timeout, the thread would not begin to write.
     writer.close(OUTCOME)
     assert logged == ["recording is incomplete: the disk is too slow"]
-    assert slow_disk.reached.wait(30.0)
 
 
 def test_wall_times_timings_and_facts_are_read_back(tmp_path: Path) -> None:
