@@ -112,6 +112,10 @@ class JudgedRun(Struct, frozen=True, omit_defaults=True):
         """Return the reasons that a gate counts."""
         return list(filter(gate.counts, self.reasons))
 
+    def counted_later(self, gate: Gate) -> list[Reason]:
+        """Return the reasons of the follow-up that a gate counts."""
+        return list(filter(gate.counts, self.follow_up.reasons)) if self.follow_up else []
+
     def test_gate(self, allow: Iterable[str], *, strict: bool = False) -> Gate:
         """Return the gate of `test` and `explain`, which a fatal follow-up never passes."""
         gate = gates.verdict_gate(strict=strict, allow=allow)

@@ -32,6 +32,7 @@ from protocol.robot.events import (
     applies_to,
     parameters_after,
 )
+from protocol.robot.link_conditions import is_down, late_ticks_max
 from protocol.robot.network import reached_among
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import all_pairs
@@ -96,16 +97,12 @@ def _loss_by_events(run: Trajectory) -> TimeLoss | None:
         has_restart |= bool(restarted)
         if not on_time and (restarted or all_restart):
             return TimeLoss(max(tick, 0), "no board kept running with the plant's time")
-        if has_restart and any(map(_delays, links.values())):
+        if has_restart and any(map(late_ticks_max, links.values())):
             return TimeLoss(max(tick, 0), "a link delayed frames after a reboot")
         due = tick + scenario.election.period_ticks
-        alive = (pair for pair, link in links.items() if max(link.cut, link.loss, link.corrupt) < 1)
+        alive = (pair for pair, link in links.items() if not is_down(link))
         due_ticks = {i: due_ticks.get(i, due) for i in reached_among(restarted, on_time, alive)}
     return None
-
-
-def _delays(link: LinkParameters) -> bool:
-    return bool(link.delay_ticks or link.jitter_ticks or link.reorder)
 
 
 def _loss_by_bus(run: Trajectory) -> TimeLoss | None:

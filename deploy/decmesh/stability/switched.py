@@ -18,10 +18,11 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.stability.closed_loop import ClosedLoop, unsupported
-from decmesh.stability.election_network import BOARDS_MAX, deliveries, loss_rate
+from decmesh.stability.election_network import BOARDS_MAX, deliveries
 from decmesh.stability.switched_loop import SwitchedLoop
 from decmesh.tabular.columns import Floats
 from protocol.robot.gains import with_upright_gains
+from protocol.robot.link_conditions import loss_rate
 from protocol.robot.scenario import Scenario
 
 STATES_MAX = 1200

@@ -21,9 +21,9 @@ from decmesh.metrics.network.heals import correct_election_tick, decision_ticks
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.trajectory import Trajectory
-from decmesh.stability.election_network import loss_rate
 from protocol.robot.event_text import Pair
 from protocol.robot.events import LinkParameters
+from protocol.robot.link_conditions import is_down
 from protocol.robot.network import reached_among
 from protocol.robot.structure import all_pairs
 
@@ -39,7 +39,7 @@ def has_lasting_fault(run: RunMetrics) -> bool:
     if not trajectory.scenario.election.enabled:
         return False
     faults = _final_link_faults(trajectory)
-    dead = {pair for pair, (_, link) in faults.items() if link.cut or loss_rate(link) >= 1.0}
+    dead = {pair for pair, (_, link) in faults.items() if is_down(link)}
     if run.legs:
         legs = trajectory.scenario.legs
         outside = any(not any(a in leg and b in leg for leg in legs) for a, b in dead)

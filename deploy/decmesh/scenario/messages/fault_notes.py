@@ -12,6 +12,7 @@ from protocol.robot.events import (
     applies_to,
     parameters_after,
 )
+from protocol.robot.link_conditions import explicit_reorders
 from protocol.robot.link_traces import written_events
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import all_pairs
@@ -82,21 +83,14 @@ def hidden_fault_notes(
     steady = {link for links in states for link in links if not link.jitter_ticks}
     if has_rule and any(link.duplicate and not link.reorder for link in steady):
         yield HIDDEN_DUPLICATES
-    if any(link.reorder for link in steady) and _user_sets_reorder(scenario, commands):
+    reorders = explicit_reorders(scenario, (command for _, command in commands))
+    is_explicit = scenario.rig.link_ready_ms is None or any(reorders)
+    if is_explicit and any(link.reorder for link in steady):
         yield (
             "reorder alone delays a frame by one tick, and custom code still gets it before the"
             " frames of later ticks; for frames that overtake, set link.jitter_ms to at least"
             f" {2e3 * scenario.run.tick_s:.10g} (two ticks)"
         )
-
-
-def _user_sets_reorder(scenario: Scenario, commands: Sequence[tuple[int, LinkCommand]]) -> bool:
-    """With `ready_ms`, a jitter also sets `reorder`, but always together with `jitter_ticks`."""
-    changes = [each.changes for _, each in commands if isinstance(each, LinkChange)]
-    changes += (each.changes for each in scenario.link_faults)
-    return scenario.rig.link_ready_ms is None or any(
-        each.get("reorder") and "jitter_ticks" not in each for each in changes
-    )
 
 
 def _link_commands(

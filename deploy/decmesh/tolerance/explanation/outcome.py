@@ -46,6 +46,8 @@ class Outcome(NamedTuple):
     follow_up: FollowUp | None = None
     fall: Fall | None = None
     leaderless: tuple[Leaderless, ...] = ()
+    requirements: tuple[str, ...] = ()
+    """All that the run was judged by, whether met or violated."""
 
     @classmethod
     def of(cls, run: JudgedRun, allow: Iterable[str], *, strict: bool) -> Self:
@@ -56,8 +58,7 @@ class Outcome(NamedTuple):
         failures = list[Failure]()
         for reason in (reason for reason in reasons if reason.status is Status.FAIL):
             if reason.category is Category.LATER_FAILURE and follow_up is not None:
-                later = filter(gate.counts, follow_up.reasons)
-                failures += (Failure(each.kind) for each in later)
+                failures += (Failure(each.kind) for each in run.counted_later(gate))
             elif reason.kind is None:
                 failures.append(Failure(None, reason.subject, measured[reason.subject or ""]))
             else:
@@ -76,4 +77,5 @@ class Outcome(NamedTuple):
             follow_up=follow_up,
             fall=run.numbers["fall"],
             leaderless=reported(run.leaderless, gate.allowed),
+            requirements=tuple(run.requirements),
         )

@@ -69,10 +69,7 @@ class Budget:
 
 def check_size(case: ConsensusCase, *, bursts: bool = False) -> None:
     """Raise ValueError at once if a case is too large even for a bounded search."""
-    if case.boards > BOARDS_MAX:
-        raise ValueError(
-            f"--exact supports at most {BOARDS_MAX} boards, but {case.network} has {case.boards}"
-        )
+    assert case.boards <= BOARDS_MAX  # `check_searchable_boards` rejects more, with a remedy.
     arcs, network = len(arc_table(case.topology).senders), f"{case.network} of {case.boards} boards"
     if arcs * case.rounds > FRAMES_MAX:
         raise ValueError(

@@ -2,6 +2,7 @@
 
 import pytest
 
+import decmesh
 from decmesh.studies.consensus.exact import budget, verification
 from decmesh.studies.consensus.exact.search import check_size, search
 from tests.decmesh.studies.consensus.exact.searches import SEVERAL, case, written_rule
@@ -72,7 +73,6 @@ def test_a_search_that_does_not_fit_without_loss_is_rejected(monkeypatch):
 @pytest.mark.parametrize(
     ("options", "bursts", "message"),
     [
-        ({"boards": 7}, False, "at most 6 boards, but line has 7"),
         ({"rounds": 251}, False, "has 1004 in 251 rounds; use --rounds 250 or fewer"),
         ({"graph": "small-world", "boards": 5}, True, "at most 14 directed arcs, .* has 20"),
     ],
@@ -80,3 +80,11 @@ def test_a_search_that_does_not_fit_without_loss_is_rejected(monkeypatch):
 def test_a_large_request_is_rejected_before_the_search(options, bursts, message):
     with pytest.raises(ValueError, match=message):
         check_size(case(**options), bursts=bursts)
+
+
+def test_seven_boards_are_rejected_before_the_search(tmp_path):
+    with pytest.raises(decmesh.FailedError, match=r"7 is too many.*at most 6"):
+        decmesh.measure_consensus(boards=7, exact=True)
+    (path := tmp_path / "ring.txt").write_text("".join(f"{i} {(i + 1) % 7}\n" for i in range(7)))
+    with pytest.raises(decmesh.FailedError, match=r"has 7 boards.*at most 6"):
+        decmesh.measure_consensus(graph=path, exact=True)
