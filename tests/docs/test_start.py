@@ -34,7 +34,7 @@ def test_installation_and_three_uses_print_the_documented_output(tmp_path: Path)
     out = run_blocks(steps, tmp_path)
     check(steps, out)
     assert re.search(
-        r"^Plug +hip unplugged .*: boards agreed \d+ ms later", "\n".join(out[1:]), re.MULTILINE
+        r"^Plug +hip unplugged .*: time to leader \d+ ms", "\n".join(out[1:]), re.MULTILINE
     )
     assert (tmp_path / "decmesh" / "swap" / "report.html").is_file()
 

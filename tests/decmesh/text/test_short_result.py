@@ -45,9 +45,9 @@ def test_the_tour_fits_a_dozen_lines_and_shows_its_failed_elections():
         "Latency at most 2 ms to agreement (simulated, 35 of 40 elections)",
         "Leader median 2 ms, max 302 ms to elect one, over all elections",
         "Fail-over 52 ms to replace a lost leader",
-        "Heal knee-hip: loss 30 % (0.5 s to 1.45 s): boards agreed 52 ms later",
-        "Heal ankle-knee cut (1.85 s to 2.15 s): boards agreed 52 ms later",
-        "Plug hip unplugged (2.65 s to 3.15 s): boards agreed 52 ms later",
+        "Heal knee-hip: loss 30 % (0.5 s to 1.45 s): time to leader 52 ms",
+        "Heal ankle-knee cut (1.85 s to 2.15 s): time to leader 52 ms",
+        "Plug hip unplugged (2.65 s to 3.15 s): time to leader 52 ms",
     ]
 
 
@@ -83,7 +83,7 @@ def test_only_a_link_fault_gets_the_recovery_of_a_heal_in_the_same_tick():
         f'{during}, do="motor", joint="knee", fault="jammed"',
         f'{during}, do="push", segment="trunk", force_n=5',
     )
-    recovered = {line.split()[0]: line.endswith("52 ms later") for line in printed[-3:]}
+    recovered = {line.split()[0]: line.endswith("leader 52 ms") for line in printed[-3:]}
     assert recovered == {"Heal": True, "Fault": False, "Disturbance": False}
 
 
@@ -108,7 +108,7 @@ def test_a_plug_without_elections_shows_its_first_torque():
 def test_a_command_on_a_board_is_one_row(one_way, links):
     printed = after_events(f'at_s=0.15, do="cut", link="knee", duration_s=0.1, one_way={one_way}')
     assert [line for line in printed if line.startswith(("Heal", "Fault"))] == [
-        f"Heal {links} knee cut (0.15 s to 0.251 s): boards agreed 51 ms later"
+        f"Heal {links} knee cut (0.15 s to 0.251 s): time to leader 51 ms"
     ]
 
 
@@ -142,5 +142,5 @@ def test_healed_faults_hide_no_permanent_one():
 def test_the_cable_between_two_legs_hides_no_recovery(joint, time_ms):
     pytest.importorskip("mujoco")
     cut = f'event=[{{at_s=0.1, do="cut", link="{joint}", duration_s=0.05}}]'
-    row = f"Heal links of {joint} cut (0.1 s to 0.151 s): boards agreed {time_ms} ms later"
+    row = f"Heal links of {joint} cut (0.1 s to 0.151 s): time to leader {time_ms} ms"
     assert row in lines("biped", "run.duration_s=0.3", cut)
