@@ -2,29 +2,34 @@
 
 from collections.abc import Callable
 
+import pytest
+
 from decmesh.metrics.judging.judgement import Status
 from decmesh.scenario.reading import read_scenario
 from decmesh.tolerance.explanation.factors import Factors, Selection
 from decmesh.tolerance.explanation.failed_run import from_file
 from decmesh.tolerance.explanation.outcome import Failure, Outcome
 from decmesh.tolerance.explanation.search import CauseSearch
-from decmesh.tolerance.explanation.text import Explanation
+from decmesh.tolerance.explanation.text import SHORTER_FAULTS, Explanation
 
 FALL = Failure("fall")
+VIOLATION = Failure(None, "recovery_ms <= 100")
 UNPLUG = {"do": "unplug", "joint": "knee", "duration_s": 0.02}
 PUSH = {"at_s": 0.5, "do": "push", "segment": "trunk", "force_n": 5}
 
 
-def _search(fails: Callable[[dict[int, int]], bool]) -> tuple[CauseSearch, Factors]:
+def _search(
+    fails: Callable[[dict[int, int]], bool], failure: Failure = FALL
+) -> tuple[CauseSearch, Factors]:
     """Search 100 unplugs and a push, whose numbers are 0 to 99 and 100."""
 
     def run(selection: Selection) -> Outcome:
-        return Outcome(Status.FAIL, (FALL,)) if fails(dict(selection)) else Outcome(Status.PASS)
+        return Outcome(Status.FAIL, (failure,)) if fails(dict(selection)) else Outcome(Status.PASS)
 
     source = read_scenario("paper")
     source.tree["event"] = [UNPLUG | {"at_s": 0.1, "every_s": 0.03, "count": 100}, PUSH]
     factors = from_file(source).factors
-    search = CauseSearch(factors.events, FALL, run, 200, series=factors.series)
+    search = CauseSearch(factors.events, failure, run, 200, series=factors.series)
     search.run()
     return search, factors
 
@@ -43,3 +48,13 @@ def test_a_series_of_sufficient_faults_leaves_runs_for_other_causes() -> None:
     assert search.complete
     assert [dict(cause.shortest) for cause in search.causes] == [{0: 12}, {100: 12}]
     assert any("99 other occurrences" in line for line in Explanation(search, factors).sentences())
+
+
+@pytest.mark.parametrize(
+    ("failure", "shortest", "notes"), [(VIOLATION, 12, 1), (VIOLATION, 1, 0), (FALL, 12, 0)]
+)
+def test_a_shorter_fault_may_also_violate_a_requirement(
+    failure: Failure, shortest: int, notes: int
+) -> None:
+    search, factors = _search(lambda ticks: max(ticks.values(), default=0) >= shortest, failure)
+    assert Explanation(search, factors).sentences().count(SHORTER_FAULTS) == notes
