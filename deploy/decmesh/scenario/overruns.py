@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from itertools import groupby
 
-from decmesh.scenario.messages.remedies import LONGER_RUN
+from decmesh.scenario.messages.remedies import LONGER_RUN, duration_with_event
 from protocol.robot.hardware import ClockSpec
 from protocol.robot.scenario import Scenario
 
@@ -27,9 +27,10 @@ def late_overrun_notes(scenario: Scenario) -> Iterator[str]:
     ]
     if late:
         tick, joint = min(late)
+        duration_s = duration_with_event(max(late)[0], run.tick_s)
         subject = f"and {len(late) - 1:,} more are" if len(late) > 1 else "is"
         yield (
             f"the overrun of {joint} at {tick * run.tick_s:.10g} s {subject} not before the end of"
             f" the run ({run.ticks * run.tick_s:.10g} s); use an earlier time in"
-            f" clock.overrun_at_s, which is in seconds, or {LONGER_RUN}"
+            f" clock.overrun_at_s, which is in seconds, or {LONGER_RUN} to {duration_s}"
         )

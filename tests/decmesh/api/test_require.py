@@ -42,7 +42,8 @@ def test_an_equal_event_does_not_count_for_a_later_one():
 def test_a_late_event_is_rejected_with_the_time_that_remains():
     robot = decmesh.Robot("paper", set=SETTINGS)
     robot.step(100)
-    with pytest.raises(decmesh.EventError, match=r"at_s: 0\.2 s .* from now .* less than 0\.2 s"):
+    message = r"at_s: 0\.2 s .* from now .* less than 0\.2 s .*duration_s to 1\.3$"
+    with pytest.raises(decmesh.EventError, match=message):
         robot.do("unplug", joint="hip", at_s=0.2)
     robot.do("unplug", joint="hip", at_s=0.199)
 

@@ -25,6 +25,7 @@ def test_a_late_overrun_gets_a_note_and_keeps_the_exit_code(tmp_path: Path, comm
     text = " ".join((done.stdout + done.stderr).split())
     assert done.returncode == 0
     assert text.count("the overrun of hip at 0.5 s and 1 more are not before the end") == 1
+    assert " to 501" in text
 
 
 @pytest.mark.parametrize(("overruns_s", "count"), [([0.05, 0.499, 0.5], 2), ([500], 0)])
