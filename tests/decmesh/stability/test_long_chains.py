@@ -94,6 +94,20 @@ def test_only_notable_links_are_named(tmp_path):
     assert next(bridge_lines(scenario, redundancy(scenario))).endswith("all 8")
 
 
+@pytest.mark.parametrize(
+    ("name", "settings", "ending"),
+    [
+        ("chain", ["body.modules=3"], ": j1-j2, j2-j3"),
+        ("chain", ["body.modules=7"], ": all 6"),
+        ("chain", ["body.modules=3", 'network.spare_links=["j1-j3"]'], "cut splits the network"),
+        ("add-module", ['network.spare_links=["ankle-hip"]'], "while its sockets are free"),
+    ],
+)
+def test_the_link_to_a_free_socket_is_not_printed_as_a_bridge(name, settings, ending):
+    scenario = load(name, settings)
+    assert next(bridge_lines(scenario, redundancy(scenario))).endswith(ending)
+
+
 def test_the_bridges_beside_a_spare_link_are_named(tmp_path):
     scenario = load(chain(tmp_path, 9), ['network.spare_links=["j0-j2"]'])
     assert "j2-j3, j3-j4" in next(bridge_lines(scenario, redundancy(scenario)))
