@@ -35,6 +35,7 @@ def main() -> int:
         if arguments.lifeline:
             stop_at_end_of_input()
         config, rig = _load_config(arguments)
+        name = config.joint
         with flushed_before_exit(config.joint, needed=bool(config.controller or config.rule)):
             return serve(
                 config,

@@ -11,6 +11,11 @@ import typer
 import module_agent.__main__ as board_program
 import plant_server.__main__ as plant_program
 from decmesh.cli.application import app
+from decmesh.scenario.load import load
+from module_agent.firmware.config import board_config
+from protocol.process.exit_codes import ExitCode
+from protocol.process.stop_signals import StoppedError
+from protocol.wire.wiring import rig_of
 
 
 @pytest.fixture
@@ -101,3 +106,19 @@ def test_the_plant_rejects_requirements_that_it_would_not_check(started: list[st
     assert not started
     app(["plant", "gate.toml", "--progress", "--set", "require=[]"], standalone_mode=False)
     assert started[0] == "plant_server"
+
+
+def test_a_stopped_deployed_board_logs_its_joint(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    def stop(*_arguments: object, **_options: object) -> None:
+        raise StoppedError
+
+    scenario = load("paper")
+    loaded = board_config(scenario, "knee"), rig_of(scenario)
+    monkeypatch.setattr(sys, "argv", ["module_agent", "--configuration", "board.json"])
+    monkeypatch.setattr(board_program, "stop_on_signals", lambda: None)
+    monkeypatch.setattr(board_program, "_load_config", lambda _arguments: loaded)
+    monkeypatch.setattr(board_program, "serve", stop)
+    assert board_program.main() == ExitCode.STOPPED
+    assert capsys.readouterr().err == "knee: stopped\n"
