@@ -13,11 +13,13 @@ from decmesh.scenario.load import load
 from decmesh.scenario.messages.suggested_table import table_text
 from decmesh.scenario.reading import read_scenario
 from decmesh.studies.study.design import parse_vary, points
+from decmesh.tolerance.plans.claims import parse_claim
 from decmesh.tolerance.plans.options import StressOptions
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tuning.problems import run_problems
 from decmesh.tuning.standing import simulate
 from protocol.process.exit_codes import ExitCode
+from protocol.robot.scenario import ScenarioError
 from tests.commands import decmesh
 
 ROOT = Path(__file__).parents[3]
@@ -121,10 +123,32 @@ def test_no_message_advises_a_setting_that_zsh_takes_for_a_pattern():
 @pytest.mark.parametrize("name", ROBOTS)
 def test_the_advice_of_stress_suits_a_built_in_scenario(name, tmp_path):
     traits = StressTest(read_scenario(name), StressOptions()).traits
-    assert traits == (name, name == "paper")
+    assert (traits.built_in, traits.accepts_two_legs) == (name, name == "paper")
     file = tmp_path / f"{name}.toml"
     file.write_text(table_text({"loss": "10%"}, traits.built_in), encoding="utf-8")
     assert StressTest(read_scenario(str(file)), StressOptions()).traits.built_in is None
+
+
+@pytest.mark.parametrize(
+    ("options", "is_advised"),
+    [
+        (StressOptions(rows=("unplug hip",)), False),
+        (StressOptions(rows=("unplug *hip",)), True),
+        (StressOptions(rows=("unplug",), runs=6), False),
+        (StressOptions(claims=(parse_claim("unplug hip=5ms"),)), False),
+        (StressOptions(claims=(parse_claim("unplug=5ms"),)), True),
+    ],
+)
+def test_stress_advises_two_legs_only_if_its_options_suit_them(options, is_advised):
+    assert StressTest(read_scenario("paper"), options).traits.accepts_two_legs == is_advised
+
+
+@pytest.mark.parametrize("tick_ms", [0.5, 2])
+def test_the_duration_for_an_event_after_the_end_is_accepted(tick_ms):
+    settings = [f"run.tick_ms={tick_ms}", 'event=[{at_s=12.346, do="unplug", joint="hip"}]']
+    with pytest.raises(ScenarioError, match="duration_s to") as caught:
+        load("paper", settings)
+    assert load("paper", [*settings, f"run.duration_s={str(caught.value).split()[-1]}"]).events
 
 
 @pytest.mark.slow

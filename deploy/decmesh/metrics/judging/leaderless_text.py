@@ -3,14 +3,18 @@
 It changes no status. A user who allows `failed-elections` has accepted it, and gets no report.
 """
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
 from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.metrics.judging.late_elections import LONGEST_WAIT
 from decmesh.metrics.network.leaderless import Leaderless
+from decmesh.metrics.posture.indices import split_side
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.time_range import EXCERPT
+from decmesh.scenario.requirements import parse_requirement
 from protocol.counts import counted
+from protocol.robot.biped import SIDES
 
 ADVICE = 'a requirement such as "leader_max_ms <= 3000" makes that a failure'
 _STATES = {"none": "no leader", "several": "several leaders", "varying": "no single leader"}
@@ -50,10 +54,20 @@ def with_leaderless(evidence: str, stretches: Sequence[Leaderless]) -> str:
     return f"{evidence}; the robot had {leaderless_text(stretches)}" if stretches else evidence
 
 
-def leaderless_notes(stretches: Sequence[Leaderless]) -> list[str]:
-    """Return the note with the observed times and the requirement; none without a stretch."""
+def leaderless_notes(stretches: Sequence[Leaderless], requirements: Iterable[str]) -> list[str]:
+    """Return the note with the observed times and the advice; none without a stretch."""
+    if not stretches:
+        return []
     observed = " and ".join(_stretch_text(each, with_end=True) for each in stretches)
-    return [f"the robot had {observed}; {ADVICE}"] if stretches else []
+    sides = [stretch.side for stretch in stretches]
+    return [with_advice(f"the robot had {observed}", requirements, sides)]
+
+
+def with_advice(line: str, requirements: Iterable[str], sides: Iterable[str | None] = SIDES) -> str:
+    """Suggest a limit on the time to leader, unless the robot or each of `sides` has one."""
+    measures = (split_side(parse_requirement(text).measure) for text in requirements)
+    limited = {side for side, name in measures if name == LONGEST_WAIT}
+    return line if None in limited or limited.issuperset(sides) else f"{line}; {ADVICE}"
 
 
 def run_count_text(runs: int, allow: Collection[str] = ()) -> str:

@@ -1,8 +1,9 @@
 """The results of claims in words, shared by the terminal, the page and the JUnit file."""
 
+from collections.abc import Sequence
 from math import floor
 
-from decmesh.metrics.judging.leaderless_text import ADVICE, run_count_text
+from decmesh.metrics.judging.leaderless_text import run_count_text, with_advice
 from decmesh.tolerance.plans.claims import HEALING_S, KINDS, Unit
 from decmesh.tolerance.searches.loss import CONFIDENCE, FAILURE_PROBABILITY
 from decmesh.tolerance.searches.results import ClaimResult, StressResult
@@ -104,7 +105,7 @@ def claims_summary(result: StressResult) -> str:
     return f"{held} of {counted(len(result.claims), 'claim')} confirmed"
 
 
-def claims_meaning(result: StressResult) -> list[str]:
+def claims_meaning(result: StressResult, requirements: Sequence[str]) -> list[str]:
     """Return the lines that state the strength of the claims that hold."""
     bound, confidence = percent(FAILURE_PROBABILITY), percent(CONFIDENCE)
     meanings = {
@@ -123,5 +124,6 @@ def claims_meaning(result: StressResult) -> list[str]:
     if names := [
         each.claim for each in result.claims if each.status == "holds" and each.leaderless
     ]:
-        lines.append(f"{', '.join(names)}: the robot can end without a single leader; {ADVICE}.")
+        caveat = with_advice("the robot can end without a single leader", requirements)
+        lines.append(f"{', '.join(names)}: {caveat}.")
     return lines

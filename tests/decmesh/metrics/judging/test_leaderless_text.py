@@ -8,10 +8,11 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category
+from decmesh.metrics.judging.leaderless_text import ADVICE, leaderless_notes
 from decmesh.metrics.judging.verdict_text import verdict_text
 from decmesh.metrics.network.leaderless import Leaderless
 from decmesh.recording.trajectory import simulated
-from decmesh.tolerance.views.claim_text import claim_result
+from decmesh.tolerance.views.claim_text import claim_result, claims_meaning
 from tests import commands
 
 pytestmark = pytest.mark.usefixtures("_forked_workers")
@@ -61,10 +62,30 @@ def test_the_run_line_of_a_test_names_it(tmp_path, allow):
 def test_a_claim_counts_its_runs(tmp_path, allow):
     file = robot_file(tmp_path, 'run.tick_ms = 5\nboard."*".initial_deg = 0.5\n')
     options = {"runs": 3, "allow": allow, "out": tmp_path / "stress", "workers": 1}
-    (claim,) = decmesh.stress(file, tolerate="cut knee-hip=permanent", **options).claims
+    result = decmesh.stress(file, tolerate="cut knee-hip=permanent", **options)
+    (claim,) = result.claims
     assert (0 < claim.leaderless <= claim.runs) == (not allow)
     line = claim_result(claim._replace(status="holds"))  # A confirmation takes many more runs.
     assert ("without a single leader" in line) == (not allow)
+    held = result._replace(claims=[claim._replace(status="holds")])
+    assert (ADVICE in claims_meaning(held, [])[-1]) == (not allow)
+    assert ADVICE not in claims_meaning(held, ["leader_max_ms <= 60000"])[-1]
+
+
+@pytest.mark.parametrize(
+    ("side", "requirement", "is_advised"),
+    [
+        (None, "leader_max_ms <= 3000", False),
+        (None, "leader_p50_ms <= 3000", True),
+        ("left", "leader_max_ms < 500", False),
+        ("left", "left_leader_max_ms < 500", False),
+        ("left", "right_leader_max_ms < 500", True),
+    ],
+)
+def test_the_note_suggests_no_requirement_that_is_set(side, requirement, is_advised):
+    (note,) = leaderless_notes([Leaderless(1.6, 6.0, "none", side)], [requirement])
+    assert "from 1.6 s to 6 s" in note
+    assert (ADVICE in note) == is_advised
 
 
 def test_a_result_names_it(tmp_path):
