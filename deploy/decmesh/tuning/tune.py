@@ -38,6 +38,8 @@ from decmesh.tuning.search import Search
 from decmesh.tuning.sideways_gains import body_gains, stabilising_values
 from decmesh.tuning.standing import StandingVerdict, Verification, is_pure
 from plant_server.session.step_check import with_enough_steps
+from protocol.process.shell import set_options
+from protocol.robot.failsafe import OPERATIONAL_OVERRIDES
 from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.scenario import Scenario, ScenarioError
 
@@ -158,7 +160,7 @@ def _fault_notes(scenario: Scenario, verification: Verification) -> list[str]:
     fault_free = without_faults(scenario)
     if fault_free == scenario or not verification.standing(fault_free).stands:
         return []
-    mode = "" if scenario.failsafe.operational else "add --set failsafe.mode=fail-operational, or "
+    mode = "" if scenario.failsafe.operational else f"add {set_options(OPERATIONAL_OVERRIDES)}, or "
     problem = "the robot stands without the scenario's faults, but with them no gains were found"
     return [f"{problem}; {mode}reduce the faults"]
 
