@@ -42,13 +42,8 @@ COMMENT = (
 
 def template_dbc(scenario: Scenario) -> str:
     """Describe every frame that the template's boards can send or forward on a robot."""
-    chains = scenario.legs if scenario.has_two_legs else [scenario.built_in]
-    messages = [
-        _message(scenario, *key)
-        for chain in chains
-        for key in _frames(list(chain), has_roll=scenario.has_two_legs)
-    ]
-    nodes = [scenario.joints[board] for chain in chains for board in chain]
+    messages = [_message(scenario, *key) for key in template_frames(scenario)]
+    nodes = [scenario.joints[board] for chain in _chains(scenario) for board in chain]
     bus = scenario.bus
     if bus is None or not bus.is_can:
         return database_text(nodes, messages, COMMENT, extended=False, fd=False)
@@ -56,6 +51,25 @@ def template_dbc(scenario: Scenario) -> str:
         messages.insert(0, BACKGROUND)
     fd = bus.kind == "can-fd"
     return database_text(nodes, messages, COMMENT, extended=bus.extended_ids, fd=fd)
+
+
+def template_frames(scenario: Scenario) -> Iterator[tuple[int, int, int]]:
+    """Yield the kind, origin and sender of each possible frame. An addressee forwards nothing."""
+    for chain in _chains(scenario):
+        yield from ((VOTE, board, board) for board in chain)
+        origins = [(POSTURE, board) for board in chain[1:]]
+        for kind, origin in origins + [(ROLL, chain[-1])] * scenario.has_two_legs:
+            yield from ((kind, origin, sender) for sender in chain if sender != origin - 1)
+
+
+def frame_identifier(kind: int, origin: int, sender: int) -> int:
+    """Return a frame's identifier without `ID_BASE`."""
+    return kind << 8 | origin << 4 | sender
+
+
+def frame_bytes(kind: int) -> int:
+    """Return the size of a frame's data."""
+    return sum(signal.bits for signal in (TICK, *SIGNALS[kind])) // 8
 
 
 def refit_dbc(folder: Path, scenario: Scenario, out_folder: Path) -> None:
@@ -110,21 +124,17 @@ def _id_base(scenario: Scenario, board: int) -> int:
     return int(value) if isinstance(value, int | float) else 0
 
 
-def _frames(chain: list[int], *, has_roll: bool) -> Iterator[tuple[int, int, int]]:
-    """Yield the kind, origin and sender of each frame. An addressee forwards nothing."""
-    yield from ((VOTE, board, board) for board in chain)
-    origins = [(POSTURE, board) for board in chain[1:]] + [(ROLL, chain[-1])] * has_roll
-    for kind, origin in origins:
-        yield from ((kind, origin, sender) for sender in chain if sender != origin - 1)
+def _chains(scenario: Scenario) -> list[list[int]]:
+    chains = scenario.legs if scenario.has_two_legs else [scenario.built_in]
+    return [list(chain) for chain in chains]
 
 
 def _message(scenario: Scenario, kind: int, origin: int, sender: int) -> Message:
     joints = scenario.joints
-    identifier = _id_base(scenario, sender) + (kind << 8 | origin << 4 | sender)
+    identifier = _id_base(scenario, sender) + frame_identifier(kind, origin, sender)
     name = f"{joints[origin]}_{NAMES[kind]}" + f"_via_{joints[sender]}" * (sender != origin)
     if len(name) > NAME_LENGTH_MAX:
         name = f"Board{origin}_{NAMES[kind]}_via_{sender}"
     signals = TICK, *SIGNALS[kind]
     receiver = NO_NODE if kind == VOTE else joints[origin - 1]
-    size_bytes = sum(signal.bits for signal in signals) // 8
-    return Message(identifier, name, size_bytes, joints[sender], receiver, signals)
+    return Message(identifier, name, frame_bytes(kind), joints[sender], receiver, signals)

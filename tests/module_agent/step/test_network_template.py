@@ -139,6 +139,21 @@ def test_a_longer_chain_gets_its_own_ring_and_dbc_file(tmp_path):
         assert (epochs(run).enabled_boards == 1).all()
 
 
+def test_a_chain_gets_a_line_per_cable_only_if_one_line_drops_frames(tmp_path):
+    def drops(modules, *settings):
+        source = f"board.*.source={[str(folder / name) for name in ('board.c', 'frames.c')]}"
+        settings = "run.duration_s=0.04", source, *settings  # One build serves both robots.
+        robot = load(str(tmp_path / f"{modules}/board/robot.toml"), settings)
+        return robot.bus.scope, bus_summary(simulated(robot)).dropped > 0
+
+    for modules in (5, 6):
+        (tmp_path / str(modules)).mkdir()
+        folder = on_bus(tmp_path / str(modules), f"body.modules = {modules}", base="chain")
+    assert drops(5) == ("robot", False)
+    assert drops(6) == ("cable", False)
+    assert drops(6, "bus.per=robot") == ("robot", True)
+
+
 @needs_emulator
 def test_chips_compute_the_same_motion_as_libraries(folders):
     host, chips = (
