@@ -151,6 +151,8 @@ def server_of(module):
 
 def popen(command, **options):
     """Start a process as `subprocess.Popen` does, but as a fork if that makes no difference."""
+    if options.get("process_group") is None:
+        options.pop("process_group", None)
     module = _forkable_module(list(map(str, command)), options)
     if module is None:
         return subprocess.Popen(command, **options)

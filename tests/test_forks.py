@@ -8,7 +8,9 @@ from pathlib import Path
 
 import psutil
 import pytest
+from typer.testing import CliRunner
 
+from decmesh.cli.application import app
 from decmesh.launch.programs import built_in_command
 from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
@@ -46,6 +48,21 @@ def test_a_fork_has_the_output_and_exit_code_of_a_new_interpreter(arguments):
     assert errors
     assert code != ExitCode.OK
     assert result == result_of(subprocess.Popen(argv, **PIPES))
+
+
+@pytest.mark.parametrize(("options", "count"), [((), 4), (("--twin",), 1)])
+def test_the_children_of_a_real_launcher_are_forks(options, count, monkeypatch):
+    """A new option or variable of the launcher would otherwise slow down the suite unnoticed."""
+    started = []
+
+    def listed_popen(*arguments, **keywords):
+        started.append(popen(*arguments, **keywords))
+        return started[-1]
+
+    monkeypatch.setattr("decmesh.children.subprocess.Popen", listed_popen)
+    result = CliRunner().invoke(app, ["run", "paper", "--duration", "5ms", *options])
+    assert result.exit_code == ExitCode.OK, result.output
+    assert [type(process) for process in started] == [ForkedProcess] * count
 
 
 def test_a_fork_has_its_own_session_and_reports_the_signal_that_kills_it():
