@@ -1,4 +1,4 @@
-/* A board's own election timer (S39). election/timer.py has the rules and their reasons. */
+/* A board's own election timer (S40). election/timer.py has the rules and their reasons. */
 #pragma once
 
 #include <math.h>
