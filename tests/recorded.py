@@ -15,6 +15,11 @@ def read_spool_of(path, *, whole=True):
     return joined(chunk.records for chunk in RecordSource(path, whole=whole).chunks())
 
 
+def collected(spool):
+    """Return the recording that a run judges. Unlike an MCAP file, it needs no replay."""
+    return collect(RecordSource(spool))
+
+
 def recorded_trajectory(origin):
     return collect(RecordSource(origin)).trajectory
 

@@ -10,10 +10,10 @@ from heapq import heappop, heappush
 from random import Random
 from typing import Any
 
-from module_agent.assembly import assemble_realtime
+from module_agent.assembly import assemble_realtime, build_cycle
 from module_agent.firmware.config import BoardConfig, board_config
 from module_agent.firmware.firmware import RepeatedObservationError
-from module_agent.firmware.realtime.cycle import Cycle
+from module_agent.firmware.realtime.cycle import Cycle, MonitoredCycle
 from plant_server.session.config import plant_config
 from plant_server.session.pace import Pace
 from plant_server.session.plant import Plant
@@ -54,7 +54,7 @@ class Host:
 class SimulatedBoard:
     """One board of the simulated robot."""
 
-    cycle: Cycle
+    cycle: MonitoredCycle
     boot_ns: int
     ppm: float
     incarnation: int
@@ -116,7 +116,7 @@ class RealtimeRobot:
         self.all_boards.append(node)
         self.running.plant.admit(board, incarnation)
 
-    def build_cycle(self, config: BoardConfig, incarnation: int) -> Cycle:
+    def build_cycle(self, config: BoardConfig, incarnation: int) -> MonitoredCycle:
         return Cycle(assemble_realtime(config, run_id=self.run_id, incarnation=incarnation), config)
 
     def unplug(self, board: int) -> None:
@@ -247,3 +247,10 @@ class RealtimeRobot:
         if payload is not None:
             self.traces.append((board, payload))
             node.iterations += decode_trace(payload).lived
+
+
+class NativeRobot(RealtimeRobot):
+    """A faster robot for tests of the analysis. It has the C boards of a real run."""
+
+    def build_cycle(self, config: BoardConfig, incarnation: int) -> MonitoredCycle:
+        return build_cycle(config, self.run_id, incarnation)

@@ -12,8 +12,8 @@ from decmesh.scenario.load import load
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.loop_delay import loop_delay_ticks, lumped_ticks_max
 from protocol.robot.events import Departure, Plug, Unplug, command_of
-from tests.decmesh.recordings import read_back
-from tests.realtime.robot import MS, Host, RealtimeRobot
+from tests.realtime.robot import MS, Host, NativeRobot
+from tests.recorded import collected
 
 HIP = 2
 EARLY = ("event.0.at_s=0.05", "event.1.at_s=0.15", "event.2.at_s=0.2")
@@ -24,7 +24,7 @@ def realtime(*settings, name="paper"):
 
 
 def recorded(scenario, host=None):
-    return read_back(RealtimeRobot(scenario, host).spool())
+    return collected(NativeRobot(scenario, host).spool())
 
 
 def lost_joints(run):
@@ -64,10 +64,10 @@ def test_the_longest_lumped_delay_inverts_the_loop_delay(rate_hz):
 @pytest.mark.parametrize("starts", [False, True])
 def test_a_module_that_never_drives_is_a_lost_event(starts):
     scenario = realtime("run.duration_s=0.3", *EARLY, name="add-module")
-    robot = RealtimeRobot(scenario)
+    robot = NativeRobot(scenario)
     if not starts:
         robot.plug = robot.unplug = lambda _board: None
-    joints = set(filter(None, lost_joints(read_back(robot.spool()))))
+    joints = set(filter(None, lost_joints(collected(robot.spool()))))
     assert joints == (set() if starts else {scenario.joints[3]})
 
 

@@ -10,7 +10,8 @@ from decmesh.metrics.judging.requirements import checked_requirement, requiremen
 from decmesh.scenario.load import load
 from protocol.robot.events import Departure, FreshTorque, StaleTorque, Unplug
 from tests.decmesh.recordings import read_back, run
-from tests.realtime.robot import MS, Host, RealtimeRobot
+from tests.realtime.robot import MS, Host, NativeRobot
+from tests.recorded import collected
 
 GATES = ["missed_share <= 0.01", "slipped_s == 0", "stale_ticks == 0"]
 HIP = 2
@@ -30,7 +31,7 @@ OVERLOADED = Host(busy=0.1, busy_ns=20 * MS)
 )
 def test_each_gate_fails_for_its_own_cause(host, met):
     scenario = load("paper", ["run.mode=realtime", "run.duration_s=0.4"])
-    analysis = RunAnalysis(read_back(RealtimeRobot(scenario, host).spool()))
+    analysis = RunAnalysis(read_back(NativeRobot(scenario, host).spool()))
     assert [result.met for result in requirement_results(analysis, GATES)] == met
 
 
@@ -46,7 +47,7 @@ def test_each_gate_fails_for_its_own_cause(host, met):
 )
 def test_only_failures_that_the_host_can_explain_are_inconclusive(host, setting, status):
     scenario = load("paper", ["run.mode=realtime", "run.duration_s=1", setting])
-    summary = RunAnalysis(read_back(RealtimeRobot(scenario, host).spool())).summary
+    summary = RunAnalysis(collected(NativeRobot(scenario, host).spool())).summary
     assert summary["status"] == status
     categories = [reason["category"] for reason in summary["reasons"]]
     assert ("host-limit" in categories) == (status == "inconclusive")

@@ -5,8 +5,8 @@ import pytest
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.scenario.load import load
 from tests.decmesh.recordings import read_back
-from tests.realtime.robot import MS, Host, RealtimeRobot
-from tests.recorded import loop_iterations
+from tests.realtime.robot import MS, Host, NativeRobot
+from tests.recorded import collected, loop_iterations
 
 pytestmark = pytest.mark.slow
 
@@ -20,7 +20,7 @@ BUSY = Host(busy=0.1, busy_ns=20 * MS)
 def simulate(events, *settings, host=None):
     listed = ",".join(f"{{{event}}}" for event in events)
     common = ["run.mode=realtime", "realtime.rate_hz=250", "run.duration_s=0.4"]
-    return RealtimeRobot(load("paper", [*common, *settings, f"event=[{listed}]"]), host).spool()
+    return NativeRobot(load("paper", [*common, *settings, f"event=[{listed}]"]), host).spool()
 
 
 def timed(event, tick, ticks):
@@ -47,7 +47,7 @@ def test_a_sensor_fault_between_two_samples_is_lost():
 
 def test_a_sensor_fault_that_is_cleared_before_a_sample_is_lost():
     events = [f"at_s=0.101,{OFFSET}", f"at_s=0.103,{SENSOR},fault='ok'", f"at_s=0.201,{OFFSET}"]
-    assert missed_ticks(read_back(simulate(events))) == [101]
+    assert missed_ticks(collected(simulate(events))) == [101]
 
 
 def test_a_stall_hides_the_sensor_faults_whose_samples_were_not_used():
@@ -56,7 +56,7 @@ def test_a_stall_hides_the_sensor_faults_whose_samples_were_not_used():
     (iterations,) = loop_iterations(spool)[KNEE]
     unused = sorted(set(starts) - {iteration.seen_tick for iteration in iterations})
     assert 0 < len(unused) < len(starts)
-    assert missed_ticks(read_back(spool)) == unused
+    assert missed_ticks(collected(spool)) == unused
 
 
 def test_a_missing_trace_is_not_taken_for_a_stall():
@@ -64,12 +64,12 @@ def test_a_missing_trace_is_not_taken_for_a_stall():
     traces = [entry for entry in spool.realtime if entry[0] == KNEE]
     assert len(traces) > 2
     kept = tuple(entry for entry in spool.realtime if entry[0] != KNEE or entry in traces[::2])
-    assert missed_ticks(read_back(spool._replace(realtime=kept))) == []
+    assert missed_ticks(collected(spool._replace(realtime=kept))) == []
 
 
 def test_a_cut_shorter_than_a_period_still_drops_a_frame():
     starts = (100, 121, 142, 163)
-    run = read_back(simulate([timed(CUT, tick, 1) for tick in starts]))
+    run = collected(simulate([timed(CUT, tick, 1) for tick in starts]))
     assert all((run.trajectory.receipts[tick : tick + 12, 2] == 0).any() for tick in starts)
     assert lost(run) == []
 
@@ -77,7 +77,7 @@ def test_a_cut_shorter_than_a_period_still_drops_a_frame():
 @pytest.mark.parametrize(("ticks", "expected"), [(1, [103]), (8, [])])
 def test_a_cut_between_two_frames_of_a_slower_sender_is_lost(ticks, expected):
     cut = timed("do='cut',link='knee-hip',one_way=true", 103, ticks)
-    run = read_back(simulate([cut], "board.knee.rate_hz=100", "board.hip.rate_hz=1000"))
+    run = collected(simulate([cut], "board.knee.rate_hz=100", "board.hip.rate_hz=1000"))
     assert missed_ticks(run) == expected
 
 
@@ -87,4 +87,4 @@ def test_a_stall_of_the_receiver_hides_a_cut():
     spool = simulate(events, host=BUSY)
     (iterations,) = loop_iterations(spool)[KNEE]
     unused = set(starts) - {iteration.seen_tick for iteration in iterations}
-    assert set() < unused <= set(missed_ticks(read_back(spool))) < set(starts)
+    assert set() < unused <= set(missed_ticks(collected(spool))) < set(starts)

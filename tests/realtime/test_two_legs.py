@@ -29,9 +29,9 @@ from tests.decmesh.report.pages import page_of
 from tests.module_agent.firmware.failsafe.bent_knee_plans import pushed
 from tests.module_agent.firmware.failsafe.two_leg_plans import scenario_of
 from tests.protocol.wire.test_link_frame import DOWN
-from tests.realtime.robot import MS, Host, RealtimeRobot
+from tests.realtime.robot import MS, Host, NativeRobot, RealtimeRobot
 from tests.realtime.two_legs import BENT_AND_UNEQUAL, two_legs
-from tests.recorded import replay
+from tests.recorded import collected, replay
 
 pytestmark = [needs_mujoco, pytest.mark.slow]
 
@@ -42,7 +42,7 @@ LEG_JOINTS = [f"{side}_{joint}" for side in ("left", "right") for joint in ("ank
 def unplugged_leader_spool():
     """The left hip leans most, so it leads when it is unplugged."""
     event = "event=[{at_s=0.05, do='unplug', joint='left_hip', duration_s=0.2}]"
-    return RealtimeRobot(two_legs("run.duration_s=0.5", event)).spool()
+    return NativeRobot(two_legs("run.duration_s=0.5", event)).spool()
 
 
 @cache
@@ -106,7 +106,7 @@ def test_bent_knees_withstand_a_sideways_push_as_in_lockstep():
     plan = pushed("biped", 60, typical=False, follow_up_s=3.0)
     timing = "run.mode=realtime", "realtime.rate_hz=250", "board.left_hip.rate_hz=500"
     scenario = scenario_of(plan._replace(settings=(*plan.settings, *timing)))
-    analysis = RunAnalysis(read_back(RealtimeRobot(scenario).spool()))
+    analysis = RunAnalysis(collected(NativeRobot(scenario).spool()))
     assert analysis.verdicts == []
     actual_m, expected_m = (
         np.asarray(run.stance[:, STANCE_NAMES.index("com_y_m")])
@@ -117,7 +117,7 @@ def test_bent_knees_withstand_a_sideways_push_as_in_lockstep():
 
 def test_a_winner_that_pauses_for_the_other_leg_is_a_consequence_of_the_fault():
     """The right hip has the largest urgency at 1.1 s, just before the cut pauses its leg."""
-    analysis = RunAnalysis(read_back(RealtimeRobot(two_legs("run.duration_s=1.2")).spool()))
+    analysis = RunAnalysis(collected(NativeRobot(two_legs("run.duration_s=1.2")).spool()))
     warnings = [each.message for each in analysis.verdicts if each.kind == "failed-elections"]
     assert warnings[-1] == (
         "right leg: 1 of 12 elections failed: 1 with no winner;"
@@ -162,7 +162,7 @@ def test_a_cut_between_the_ankles_loses_no_vote_and_one_in_a_leg_does():
         "event=[{at_s=0, do='cut', link='left_ankle-right_ankle', duration_s=0.09},"
         " {at_s=0.09, do='cut', link='right_ankle-right_knee'}]"
     )
-    recording = read_back(RealtimeRobot(two_legs("run.duration_s=0.2", cuts)).spool())
+    recording = read_back(NativeRobot(two_legs("run.duration_s=0.2", cuts)).spool())
     routes = recorded_routes([RecordedRun("biped", recording)])
     for number, expected in enumerate([set(), {(0, 1), (1, 0)}]):
         messages = get(routes, "epoch", number=number, leg=1)["messages"]
@@ -178,8 +178,8 @@ def test_check_names_the_test_that_it_omits():
 
 
 def test_a_fall_on_an_overloaded_host_is_the_limit_of_the_host():
-    spool = RealtimeRobot(two_legs("run.duration_s=3"), Host(busy=0.5, busy_ns=400 * MS)).spool()
-    analysis = RunAnalysis(read_back(spool))
+    spool = NativeRobot(two_legs("run.duration_s=3"), Host(busy=0.5, busy_ns=400 * MS)).spool()
+    analysis = RunAnalysis(collected(spool))
     assert analysis.fell
     assert analysis.summary["status"] == "inconclusive"
     assert analysis.summary["reasons"][0]["category"] == "host-limit"
