@@ -11,6 +11,7 @@ from decmesh.scenario.load import load
 from decmesh.tuning.standing import Verification
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
+from tests.decmesh.studies.without_figures import without_figures
 
 pytestmark = pytest.mark.slow
 
@@ -41,13 +42,14 @@ def test_no_gate_of_an_in_process_run_passes_unless_it_is_allowed(tmp_path, gate
 
 
 @pytest.mark.parametrize(("gate", "code"), GATES)
+@pytest.mark.usefixtures("_in_empty_folder")
 def test_a_study_reuses_no_row_across_a_substitution_or_its_acceptance(tmp_path, gate, code):
     def study(*options):
         common = "--seeds", "1", "--workers", "1", "--out", "out", "--junit", "junit.xml"
-        done = decmesh("study", "paper", *common, *gate, *options, cwd=tmp_path)
+        done = without_figures("study", "paper", *common, *gate, *options)
         with (tmp_path / "out" / "runs.csv").open(encoding="utf-8-sig") as file:
             (row,) = csv.DictReader(file)
-        return done.returncode, row["status"], bool(failed_cases(tmp_path / "junit.xml"))
+        return done.exit_code, row["status"], bool(failed_cases(tmp_path / "junit.xml"))
 
     assert study(*OPTIONS[2:]) == (ExitCode.OK, "pass", False)
     assert study(*OPTIONS) == (code, "inconclusive", True)

@@ -28,7 +28,7 @@ def test_only_a_longer_claim_sees_a_failure_after_the_follow_up(
 ) -> None:
     """The ankle is off its reference from 18.6 s, which gives a warning 2 s later."""
     changes = UNSTABLE | {"run.duration_s": 0.2, "allow": SIGNS[1:], f"tolerate.{kind}": limit}
-    result = test("paper", set=changes, out=tmp_path, workers=1)
+    result = test("paper", set=changes | {"run.tick_ms": 2}, out=tmp_path, workers=1)
     assert [check[2:4] for check in result.checks] == [("run", "pass"), (f"{kind}={limit}", status)]
     assert str(result).count("off its reference") == (status == "fail")
 

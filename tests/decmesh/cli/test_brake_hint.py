@@ -11,6 +11,7 @@ from decmesh.scenario.prepare import prepare
 from decmesh.scenario.uses import RUN
 from decmesh.text.brake_hint import brake_hint
 from tests.commands import decmesh
+from tests.decmesh.cli.quick_explain import explain_without_shortening
 
 pytestmark = pytest.mark.slow
 
@@ -31,17 +32,14 @@ def settings_in(text: str) -> list[str]:
 def test_run_and_explain_agree(
     duration_s: float, events: str, expected: list[str], tmp_path: Path
 ) -> None:
-    def settings_of(*arguments: str) -> list[str]:
-        result = decmesh(*arguments, cwd=tmp_path)
-        assert "FAIL" in result.stdout
-        assert "Traceback" not in result.stderr
-        return settings_in(result.stdout)
-
     text = f'extends = "paper"\nevent = [{events}]\nrun.duration_s = {duration_s}\n'
     (tmp_path / "robot.toml").write_text(text, "utf-8")
-    assert settings_of("run", "robot.toml", "--twin", "--out", "fall") == expected
-    assert settings_of("explain", "robot.toml") == expected
-    assert settings_of("explain", "fall") == expected
+    run = decmesh("run", "robot.toml", "--twin", "--out", "fall", cwd=tmp_path)
+    assert "Traceback" not in run.stderr
+    explanations = [explain_without_shortening(each, tmp_path) for each in ("robot.toml", "fall")]
+    for output in (run.stdout, *explanations):
+        assert "FAIL" in output
+        assert settings_in(output) == expected
 
 
 @pytest.mark.parametrize(

@@ -7,6 +7,7 @@ import pytest
 
 from decmesh.scenario.load import load
 from tests.commands import decmesh
+from tests.decmesh.cli.quick_explain import explain_without_shortening
 
 pytestmark = pytest.mark.slow
 SHORT = 'extends = "paper"\nrun.duration_s = 0.3\n'
@@ -52,7 +53,9 @@ def test_a_constant_link_fault_violates_a_requirement(tmp_path: Path) -> None:
 
 def test_the_suggested_spare_cable_makes_a_robot_with_a_cut_pass(tmp_path: Path) -> None:
     robot = 'extends = "blackout"\nrun.duration_s = 1.5\n'
-    _, _, advice = _explain(tmp_path, robot).partition("With a spare cable, the robot passes.")
+    (tmp_path / "a.toml").write_text(robot)
+    text = explain_without_shortening("a.toml", tmp_path)
+    _, _, advice = text.partition("With a spare cable, the robot passes.")
     table = "\n".join(advice.splitlines()[1:3])
     assert _explain(tmp_path, robot + table).startswith("PASS")
 
@@ -109,7 +112,7 @@ def test_a_stall_is_named_and_shortened(tmp_path: Path) -> None:
 
 def test_a_slow_clock_is_the_cause_of_a_recorded_failure(tmp_path: Path) -> None:
     (tmp_path / "a.toml").write_text('extends = "paper"\nboard.knee.clock.skew_ppm = -9100')
-    decmesh("run", "a.toml", "--twin", "--strict", "--out", "run", cwd=tmp_path)
+    decmesh("run", "a.toml", "--twin", "--strict", "--no-mcap", "--out", "run", cwd=tmp_path)
     text = decmesh("explain", "run", cwd=tmp_path).stdout
     assert "The clock skew of -9100 ppm on knee alone makes it fail" in text
     assert "without any event" not in text.lower()

@@ -35,5 +35,5 @@ def test_the_follow_up_and_explain_find_a_controller_beside_its_scenario(tmp_pat
     assert json.loads((tmp_path / "out/summary.json").read_text())["status"] == "fail"
     assert "after the end of the run" in " ".join(run.stdout.split())
     _, _, hint = run.stdout.partition("Find the decisive events with: decmesh ")
-    explained = decmesh(*shlex.split(hint.splitlines()[0]), cwd=tmp_path)
+    explained = decmesh(*shlex.split(hint.splitlines()[0]), "--runs=2", cwd=tmp_path)
     assert explained.returncode == ExitCode.OK, explained.stderr

@@ -5,7 +5,9 @@ import re
 from pathlib import Path
 
 import pytest
+from typer.testing import CliRunner
 
+from decmesh.cli.application import app
 from tests.commands import decmesh
 
 pytestmark = pytest.mark.slow
@@ -26,9 +28,10 @@ def test_a_failed_write_withdraws_the_pass(tmp_path):
 @pytest.mark.parametrize(
     ("options", "code", "word"), [([], 23, "FAIL"), (["--allow=failed-elections"], 0, "PASS")]
 )
-def test_paper_has_one_verdict_for_both_runs(tmp_path, options, code, word):
-    result = decmesh("paper", *SHORT, "--set=link.loss=0.4", "--strict", *options, cwd=tmp_path)
-    assert (result.returncode, verdicts(result)) == (code, [word])
+@pytest.mark.usefixtures("_in_empty_folder", "_no_paper_figures")
+def test_paper_has_one_verdict_for_both_runs(options, code, word):
+    result = CliRunner().invoke(app, ["paper", *SHORT, "--set=link.loss=0.4", "--strict", *options])
+    assert (result.exit_code, verdicts(result)) == (code, [word])
 
 
 def test_a_cut_that_never_happened_confirms_no_recovery(tmp_path):
