@@ -8,6 +8,7 @@ from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from tests.commands import decmesh as command
+from tests.decmesh.studies.without_figures import without_figures
 
 pytestmark = pytest.mark.slow
 
@@ -73,7 +74,11 @@ def test_a_stale_leader_confirms_no_recovery():
 def test_stale_leaders_fail_only_with_strict(name, tmp_path):
     settings = [*KEEP_LAST, DELAY.replace("}", ", duration_s=0.5}"), "run.duration_s=2"]
     options = [part for setting in settings for part in ("--set", setting)]
-    options += ["--twin"] if name == "run" else ["--seeds", "1"]
-    assert command(name, "paper", *options, "--out", tmp_path / "default").returncode == 0
-    strict = command(name, "paper", *options, "--strict", "--out", tmp_path / "strict")
-    assert strict.returncode == 23
+
+    def exit_code(*more):
+        if name == "run":
+            return command(name, "paper", "--twin", "--no-mcap", *options, *more).returncode
+        return without_figures(name, "paper", "--seeds=1", "--workers=1", *options, *more).exit_code
+
+    assert exit_code("--out", tmp_path / "default") == 0
+    assert exit_code("--strict", "--out", tmp_path / "strict") == 23

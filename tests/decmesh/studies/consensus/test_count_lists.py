@@ -8,6 +8,7 @@ import decmesh as api
 from decmesh.studies.consensus.count_lists import parse_counts
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
+from tests.decmesh.studies.without_figures import without_figures
 
 
 @pytest.mark.parametrize(
@@ -36,6 +37,7 @@ def test_an_invalid_item_is_named(text):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, {"protocol": "quorum"}, {"channel": "superposition"}])
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_list_of_rounds_gives_the_rows_of_its_single_values(options):
     def measure(rounds):
         return api.measure_consensus(
@@ -49,9 +51,9 @@ def test_a_list_of_rounds_gives_the_rows_of_its_single_values(options):
 @pytest.mark.slow
 def test_a_resumed_measurement_adds_further_rounds(tmp_path):
     def measure(rounds):
-        options = "--graph line --boards 3 --loss 0.2 --epochs 10 --workers 1 --json --out out"
-        process = decmesh(
-            "measure", "consensus", *options.split(), "--rounds", rounds, cwd=tmp_path
+        options = "--graph line --boards 3 --loss 0.2 --epochs 10 --workers 1 --json"
+        process = without_figures(
+            "measure", "consensus", *options.split(), "--rounds", rounds, "--out", tmp_path
         )
         return json.loads(process.stdout)["cases"]
 

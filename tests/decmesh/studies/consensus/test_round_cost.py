@@ -9,6 +9,7 @@ import decmesh
 @pytest.mark.parametrize(
     ("bus", "every_ticks", "model_ms", "robot_ms"), [("can-fd", 1, 2, 2), ("can", 4, 8, 7)]
 )
+@pytest.mark.usefixtures("_forked_workers")
 def test_the_model_is_within_a_tick_of_a_robot(bus, every_ticks, model_ms, robot_ms):
     """The robot sends once per round of the model, so its bus is not overloaded."""
     (row,) = decmesh.measure_consensus(

@@ -7,8 +7,8 @@ import pytest
 
 from decmesh.studies.study.optimise import rank
 from decmesh.studies.study.requirements import RANKED_VALUES
-from tests.commands import decmesh
 from tests.decmesh.studies.study.test_outages import row
+from tests.decmesh.studies.without_figures import without_figures
 
 
 @pytest.mark.parametrize("measure", ["latency_p50_ms", "leader_p99_ms"])
@@ -42,7 +42,7 @@ def test_a_new_and_a_resumed_search_choose_rounds_that_always_agree(tmp_path):
     options = "--set=run.duration_s=3", "--set=link.loss=0.3", "--vary=election.rounds=2:8:3"
     search = "--optimise=latency_p99_ms", "--measure=agreed", "--samples=5", "--workers=1"
     for _ in range(2):
-        result = decmesh("study", "paper", *options, *search, "--json", f"--out={tmp_path}")
+        result = without_figures("study", "paper", *options, *search, "--json", f"--out={tmp_path}")
         facts = json.loads(result.stdout)
         assert (facts["least"], facts["groups"][0]["spreads"]["agreed"]["mean"]) == (5, 1)
         assert RANKED_VALUES not in (tmp_path / "runs.csv").read_text()
@@ -55,7 +55,9 @@ def test_a_range_of_whole_numbers_has_the_default_step_1(options, tmp_path):
     sampled = []
     for name, values in {"default": "2:12", "stated": "2:12:1"}.items():
         out = tmp_path / name
-        assert decmesh(*study, f"--vary=election.rounds={values}", "--out", out).returncode == 0
+        assert (
+            without_figures(*study, f"--vary=election.rounds={values}", "--out", out).exit_code == 0
+        )
         rows = csv.DictReader((out / "runs.csv").read_text().splitlines())
         sampled.append([int(row["election.rounds"]) for row in rows])
     assert sampled[0] == sampled[1]

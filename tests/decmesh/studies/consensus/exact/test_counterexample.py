@@ -1,6 +1,7 @@
 """The scenario of a failing pattern fails in the same way on the robot, or is not written."""
 
 import json
+from contextlib import chdir
 
 import pytest
 
@@ -12,6 +13,7 @@ from decmesh.studies.consensus.graphs import Arc, Topology
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.decmesh.studies.consensus.exact.searches import case
+from tests.decmesh.studies.without_figures import without_figures
 
 RULES = """
 from decmesh import Candidate, Vote
@@ -45,7 +47,8 @@ def project(tmp_path):
 
 def scenarios(protocol, folder):
     options = f"--exact --boards 3 --loss 0.1 --json --out out --protocol {protocol}"
-    process = decmesh("measure", "consensus", *options.split(), cwd=folder)
+    with chdir(folder):
+        process = without_figures("measure", "consensus", *options.split())
     return {each["outcome"]: each for each in json.loads(process.stdout)["scenarios"]}
 
 
@@ -65,6 +68,7 @@ def test_cuts_have_one_command_per_tick(lost, cuts):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_forked_workers")
 def test_each_outcome_violates_only_its_requirement(tmp_path):
     out = tmp_path / "out"
     api.measure_consensus(exact=True, boards=3, rounds=4, protocol="quorum,max-consensus", out=out)
@@ -77,7 +81,7 @@ def test_each_outcome_violates_only_its_requirement(tmp_path):
 @pytest.mark.slow
 def test_a_rule_with_parameters_and_imports_works_from_the_output_folder(project):
     file = project / scenarios("team.rules:Margin/margin=0.15", project)["several winners"]["file"]
-    command = "run", file.name, "--twin"
+    command = "run", file.name, "--twin", "--no-mcap"
     assert decmesh(*command, cwd=file.parent).returncode == ExitCode.VIOLATED
     (project / "team/rules.py").write_text(RULES.replace("self.margin))", "0.0))"))
     assert decmesh(*command, cwd=file.parent).returncode == ExitCode.OK

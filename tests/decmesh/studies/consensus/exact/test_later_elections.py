@@ -44,6 +44,7 @@ def _in_folder(tmp_path, monkeypatch):
         ("self.elections > 1 and not now.complete", None),
     ],
 )
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_failure_of_later_elections_prevents_a_proof(tmp_path, condition, pattern):
     row, sampled = several_winners(tmp_path, condition)
     assert sampled > 0

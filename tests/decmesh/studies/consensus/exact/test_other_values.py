@@ -6,6 +6,7 @@ import decmesh
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh as command
 from tests.decmesh.studies.consensus.exact.searches import written_rule
+from tests.decmesh.studies.without_figures import without_figures
 
 pytestmark = pytest.mark.slow
 
@@ -71,8 +72,8 @@ def test_an_exception_is_reported_with_its_urgencies(tmp_path):
 def test_the_scenario_of_a_sampled_pattern_fails(tmp_path):
     protocol = written_rule(tmp_path, RULE.format(DEAD_BAND))
     options = ("--exact", "--boards", "3", "--protocol", protocol, "--out", "out")
-    searched = command("measure", "consensus", *options, cwd=tmp_path)
+    searched = without_figures("measure", "consensus", *options)
     assert "Sampled pattern with several winners:" in searched.stdout
-    run = command("run", "out/several-winners-rule-r2.toml", "--twin", cwd=tmp_path)
+    run = command("run", "out/several-winners-rule-r2.toml", "--twin", "--no-mcap", cwd=tmp_path)
     assert run.returncode == ExitCode.VIOLATED
     assert "several_enabled == 0 is violated" in run.stdout

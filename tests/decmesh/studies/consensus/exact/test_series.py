@@ -3,7 +3,6 @@
 import json
 import re
 import shutil
-from functools import partial
 from pathlib import Path
 from random import Random
 
@@ -17,6 +16,7 @@ from decmesh.studies.consensus.exact.series import SeriesNetwork
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh as command
 from tests.decmesh.studies.consensus.exact.searches import case
+from tests.decmesh.studies.without_figures import without_figures
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_in_empty_folder")]
 
@@ -120,21 +120,21 @@ def test_random_series_have_the_same_winners_on_the_robot():
 
 
 def test_the_terminal_qualifies_never_and_names_a_failing_scenario(tmp_path):
-    run = partial(command, cwd=tmp_path)
     options = "--exact --boards 3 --rounds 2 --protocol rules:NoGaps --out out"
-    printed = run("measure", "consensus", *options.split()).stdout
+    printed = command("measure", "consensus", *options.split(), cwd=tmp_path).stdout
     assert re.search(r"several winners +not by .*\n +loss alone *\n +in a series", printed)
     assert "knee is unplugged" in printed
     assert max(map(len, printed.splitlines())) <= 80
     name = re.search(r"scenario: (several-winners-series\S+)", printed)[1]
-    assert "several_enabled == 0 is violated" in run("run", f"out/{name}", "--twin").stdout
+    done = command("run", f"out/{name}", "--twin", "--no-mcap", cwd=tmp_path)
+    assert "several_enabled == 0 is violated" in done.stdout
 
 
-def test_a_series_on_another_network_has_a_reason_for_its_missing_scenario(tmp_path):
+def test_a_series_on_another_network_has_a_reason_for_its_missing_scenario():
     options = "--exact --graph ring --boards 3 --rounds 2 --protocol rules:Takeover --json"
-    process = command("measure", "consensus", *options.split(), cwd=tmp_path)
+    process = without_figures("measure", "consensus", *options.split())
     (scenario,) = json.loads(process.stdout)["scenarios"]
-    assert (process.returncode, scenario["file"]) == (ExitCode.OK, None)
+    assert (process.exit_code, scenario["file"]) == (ExitCode.OK, None)
     assert "line of three" in scenario["obstacle"]
 
 
