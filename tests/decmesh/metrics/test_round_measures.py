@@ -23,6 +23,7 @@ def test_a_requirement_ranks_an_election_without_agreement_as_infinite(loss):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_study_tabulates_and_limits_the_rounds():
     settings = SHORT | {"require": ["rounds_max <= 2"]}
     table = decmesh.study("paper", set=settings, vary={"link.loss": [0.0, 0.3]}, workers=1)

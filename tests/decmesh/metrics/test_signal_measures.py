@@ -50,6 +50,7 @@ def test_a_longer_run_keeps_the_limits_on_extremes_only():
     assert longer_requirements(texts, {}) == texts[:2]
 
 
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_study_has_only_the_requested_columns_even_from_its_journal(tmp_path):
     def columns(*measures):
         keys = settings(0.1, script=SCRIPT)
@@ -63,12 +64,14 @@ def test_a_study_has_only_the_requested_columns_even_from_its_journal(tmp_path):
     assert columns("energy_j") == {}
 
 
+@pytest.mark.usefixtures("_forked_workers")
 def test_an_election_without_a_body_records_nothing():
     rule = RULE["election.protocol"]
     table = decmesh.measure_consensus(graph="line", boards=3, loss=0, epochs=3, protocol=rule)
     assert [row["wrong_winner"] for row in table] == [0]
 
 
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_study_gives_each_reason_for_a_missing_value(caplog):
     vary = {"board.hip.params.script": ["5,x,nan", "5,y,1"]}
     decmesh.study("paper", set=settings(0.1), vary=vary, measure="hip.x.max", workers=1)

@@ -18,7 +18,7 @@ board.knee.initial_deg = 0
 board.hip.initial_deg = 0
 """
 """It settles, unless its links are 4 ms late. The sway then grows too slowly to show in 20 s."""
-SOUND = {"run.tick_ms": 2, "run.duration_s": 0.004}
+SOUND = {"run.tick_ms": 5, "run.duration_s": 0.01}
 
 
 @pytest.fixture
@@ -96,19 +96,19 @@ def test_a_claim_without_its_extension_does_not_hold_until_it_is_resumed(tmp_pat
 
     with monkeypatch.context() as patch:
         patch.setattr(Sweep, "run", late)
-        stopped = delay_claim("paper", tmp_path, SOUND)
+        stopped = delay_claim("paper", tmp_path, SOUND, "5ms")
     assert stopped.runs == stopped.runs_to_confirm
     assert (stopped.status, stopped.complete, stopped.followed_s) == ("unconfirmed", False, None)
     stored = len(journal_lines(tmp_path))
     for _ in range(2):  # The extension is no run of the budget, and is stored like any other.
-        claim = delay_claim("paper", tmp_path, SOUND, runs=stopped.runs_to_confirm + 2)
+        claim = delay_claim("paper", tmp_path, SOUND, "5ms", runs=stopped.runs_to_confirm + 2)
         assert (claim.status, len(journal_lines(tmp_path))) == ("holds", stored + 1)
         assert claim.followed_s >= 20
 
 
 def test_only_lasting_faults_are_extended_and_a_drift_keeps_its_follow_up(tmp_path):
-    claims = {"cut-all": "2ms", "imu-drift": "0.001deg/s"}
-    settings = SOUND | {"run.duration_s": 0.002}
+    claims = {"cut-all": "5ms", "imu-drift": "0.001deg/s"}
+    settings = SOUND | {"run.duration_s": 0.005}
     result = decmesh.stress("paper", set=settings, tolerate=claims, out=tmp_path, workers=1)
     assert [(claim.status, claim.followed_s) for claim in result.claims] == [
         ("holds", None),

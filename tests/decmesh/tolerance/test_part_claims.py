@@ -118,6 +118,7 @@ def test_an_unquoted_part_is_rejected_with_its_fix():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_weak_part_does_not_set_the_limit_of_another(tmp_path):
     claims = {"unplug ankle": "200ms", "unplug": "200ms"}
     result = decmesh.stress(

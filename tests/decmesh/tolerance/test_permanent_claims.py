@@ -17,7 +17,7 @@ from decmesh.tolerance.trials.trial import TrialResult
 from tests.decmesh.tolerance.test_claims import judged, subject_of
 
 RING = 'network.spare_links=["ankle-hip"]'
-BRIEF_RING = {"run.tick_ms": 2, "run.duration_s": 0.002, "network.spare_links": ["ankle-hip"]}
+BRIEF_RING = {"run.tick_ms": 5, "run.duration_s": 0.005, "network.spare_links": ["ankle-hip"]}
 
 
 def claim_test(text, *settings):
@@ -90,6 +90,7 @@ def test_a_required_recovery_leaves_two_epochs_after_a_permanent_cut():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_forked_workers")
 def test_it_holds_once_each_outage_has_settled(tmp_path, monkeypatch):
     claim = "one-way hip-ankle=permanent"
     (result,) = stress(tmp_path, claim, BRIEF_RING).claims
@@ -106,6 +107,7 @@ def test_it_holds_once_each_outage_has_settled(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_robot_at_rest_confirms_nothing(tmp_path):
     upright = BRIEF_RING | {"board.*.initial_deg": 0}
     (result,) = stress(tmp_path, "motor-off hip=permanent", upright, runs=8).claims
@@ -113,6 +115,7 @@ def test_a_robot_at_rest_confirms_nothing(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_note_explains_a_recovery_that_cannot_happen(tmp_path):
     requirement = "recovery_ms <= 300"
     result = stress(tmp_path, "cut-all=permanent", {"run.duration_s": 0.5}, require=[requirement])

@@ -141,11 +141,12 @@ def test_only_a_planar_result_states_that_both_legs_fail_alike():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_one_sided_finding_reproduces_and_a_resumed_test_adds_no_run(tmp_path):
     def stress():
         changes = {"event": [], "run.duration_s": 1.5}
         return decmesh.stress(
-            "biped", set=changes, rows="motor-off left_knee", runs=3, out=tmp_path
+            "biped", set=changes, rows="motor-off left_knee", runs=3, out=tmp_path, workers=1
         )
 
     first, journal = stress(), (tmp_path / "runs.jsonl").read_bytes()

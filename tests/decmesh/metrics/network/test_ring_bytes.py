@@ -35,6 +35,7 @@ def test_a_requirement_has_the_label(scenario):
     assert labels(str(error.value)) == (scenario == "ring")
 
 
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_study_logs_the_label_once(scenario, caplog):
     api.study(
         scenario, vary={"run.duration_s": [0.5, 0.4]}, measure="bytes_per_election", workers=1
