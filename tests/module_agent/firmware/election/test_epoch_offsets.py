@@ -5,7 +5,7 @@ gets its own tick. A board drops the frames of an epoch that it has not begun. T
 k ticks after the first, and its candidate then needs d hops, so each phase takes d + k rounds.
 """
 
-from itertools import permutations, product
+from itertools import permutations, product, tee
 
 import pytest
 
@@ -86,9 +86,9 @@ def test_k_further_rounds_per_phase_are_sufficient_and_necessary(graph, k, proto
     rounds = record.rounds_needed(diameter + k)
     assert all(correct for _, correct in elections(senders, protocol, rounds, k, **params))
     if k:
-        fewer = list(elections(senders, protocol, rounds - 1, k, **params))
+        fewer, again = tee(elections(senders, protocol, rounds - 1, k, **params))
         assert not all(correct for _, correct in fewer)
-        assert any(winners > 1 for winners, _ in fewer) != record.has_one_winner_at_most
+        assert any(winners > 1 for winners, _ in again) != record.has_one_winner_at_most
 
 
 @pytest.mark.parametrize("k", [1, 2, 3])
