@@ -26,6 +26,13 @@ SHARED_CLOCK_BOARD = Path(__file__).with_name("shared_clock_board.c")
 """The template `minimal` of release 0.7.0."""
 
 
+@pytest.fixture(scope="module")
+def minimal(tmp_path_factory):
+    """A folder with the minimal template, which no test edits, so that it is built once."""
+    write_template("minimal", folder := tmp_path_factory.mktemp("minimal") / "my board")
+    return folder
+
+
 def outage(joint, at_s=0.33):
     return {"at_s": at_s, "do": "unplug", "joint": joint, "duration_s": 0.007}
 
@@ -76,9 +83,9 @@ def test_the_tick_restarts_and_signals_keep_that_of_the_plant(project):
         ([outage("hip")], {"bus.ready_ms": 0.9}, 4),
     ],
 )
-def test_elections_count_until_the_time_of_the_plant_is_lost(project, events, changes, elections):
+def test_elections_count_until_the_time_of_the_plant_is_lost(minimal, events, changes, elections):
     required = ["agreed == 1", "agreed >= 0.1", "recovery_ms < 200", "overlap_ms < 500"]
-    result = run(project, events, changes | {"require": required, "election.rounds": 12})
+    result = run(minimal, events, changes | {"require": required, "election.rounds": 12})
     kinds, status = {each.kind for each in result.verdicts}, "pass"
     if elections < 15:
         status = "inconclusive"
@@ -87,8 +94,8 @@ def test_elections_count_until_the_time_of_the_plant_is_lost(project, events, ch
     assert [each.status for each in result.requirements] == [status] * 3 + ["pass"]
 
 
-def test_unjudged_elections_neither_fail_nor_confirm_a_trial(project):
-    scenario = run(project, [outage("all")], {"require": ["agreed == 1"]}).scenario
+def test_unjudged_elections_neither_fail_nor_confirm_a_trial(minimal):
+    scenario = run(minimal, [outage("all")], {"require": ["agreed == 1"]}).scenario
     trial = Trial(scenario, Plan(()))
     outcome = trial.outcome(trial.evaluate())
     assert not outcome.failed
@@ -100,8 +107,8 @@ def test_other_boards_reject_the_key():
         decmesh.run("paper", set={KEY: True})
 
 
-def test_boards_that_boot_together_need_two_rounds_per_hop(project):
-    assert run(project, [outage("all")], {"election.rounds": 4}).measures["overlap_ms"] < 100
+def test_boards_that_boot_together_need_two_rounds_per_hop(minimal):
+    assert run(minimal, [outage("all")], {"election.rounds": 4}).measures["overlap_ms"] < 100
 
 
 def test_holders_do_not_inherit_the_key_and_a_saved_run_keeps_it(tmp_path, capsys):

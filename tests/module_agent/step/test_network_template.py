@@ -12,6 +12,7 @@ import pytest
 from typer.testing import CliRunner
 
 from decmesh.cli.application import app
+from decmesh.metrics.judging import durations
 from decmesh.metrics.network.bus import bus_summary
 from decmesh.recording.epochs import epochs
 from decmesh.recording.reading import collect
@@ -46,6 +47,13 @@ def folders(tmp_path_factory):
     return {legs: written(tmp_path_factory.mktemp("net"), "--legs", legs) for legs in (1, 2)}
 
 
+def shared_build(folder, built):
+    """Return the setting that replaces a folder's sources by their copies, which are built once."""
+    for file in folder.glob("*.[ch]"):
+        assert file.read_bytes() == (built / file.name).read_bytes()
+    return f"board.*.source={[str(built / name) for name in ('board.c', 'frames.c')]}"
+
+
 def cut(link):
     return f'event=[{{at_s=0.03, do="cut", link="{link}"}}]'
 
@@ -56,11 +64,14 @@ def deviation_deg(run, other):
 
 @pytest.mark.parametrize("legs", LEGS)
 @pytest.mark.usefixtures("_in_empty_folder")
-def test_it_passes_on_classical_can(folders, legs, tmp_path):
+def test_it_passes_on_classical_can(folders, legs, tmp_path, monkeypatch):
+    if legs == 2:  # A small sway lasts up to the last stage, so judge it after 40 s, not 320 s.
+        monkeypatch.setattr(durations, "DOUBLINGS", 1)
     scenario = load(str(folders[legs] / "robot.toml"))
     assert (scenario.bus.kind, scenario.bus.bit_rate) == ("can", 1_000_000)
     assert scenario.bus.scope == ("robot", "limb")[legs - 1]
-    cli("test", folders[legs] / "robot.toml", "--set=run.duration_s=1", "--out", tmp_path)
+    options = "--set=run.duration_s=1", "--workers=1", "--out", tmp_path
+    cli("test", folders[legs] / "robot.toml", *options)
 
 
 @pytest.mark.parametrize("legs", LEGS)
@@ -139,16 +150,16 @@ def test_a_longer_chain_gets_its_own_ring_and_dbc_file(tmp_path):
         assert (epochs(run).enabled_boards == 1).all()
 
 
-def test_a_chain_gets_a_line_per_cable_only_if_one_line_drops_frames(tmp_path):
+def test_a_chain_gets_a_line_per_cable_only_if_one_line_drops_frames(folders, tmp_path):
     def drops(modules, *settings):
-        source = f"board.*.source={[str(folder / name) for name in ('board.c', 'frames.c')]}"
-        settings = "run.duration_s=0.04", source, *settings  # One build serves both robots.
-        robot = load(str(tmp_path / f"{modules}/board/robot.toml"), settings)
+        folder = tmp_path / f"{modules}/board"
+        settings = "run.duration_s=0.04", shared_build(folder, folders[1]), *settings
+        robot = load(str(folder / "robot.toml"), settings)
         return robot.bus.scope, bus_summary(simulated(robot)).dropped > 0
 
     for modules in (5, 6):
         (tmp_path / str(modules)).mkdir()
-        folder = on_bus(tmp_path / str(modules), f"body.modules = {modules}", base="chain")
+        on_bus(tmp_path / str(modules), f"body.modules = {modules}", base="chain")
     assert drops(5) == ("robot", False)
     assert drops(6) == ("cable", False)
     assert drops(6, "bus.per=robot") == ("robot", True)
@@ -192,10 +203,12 @@ def assert_decoded(robot, dbc, out, *settings):
 
 @pytest.mark.parametrize("extended", ["false", "true"])
 @pytest.mark.parametrize("kind", ["can", "can-fd"])
-def test_the_dbc_file_matches_the_bus_of_its_robot(kind, extended, tmp_path):
+def test_the_dbc_file_matches_the_bus_of_its_robot(folders, kind, extended, tmp_path):
     bus = f'bus = {{ kind = "{kind}", extended_ids = {extended}, background_load = 0.1 }}'
     folder = on_bus(tmp_path, bus)
-    assert "background" in assert_decoded(folder / "robot.toml", folder / "board.dbc", tmp_path)
+    source = f"--set={shared_build(folder, folders[1])}"
+    names = assert_decoded(folder / "robot.toml", folder / "board.dbc", tmp_path, source)
+    assert "background" in names
 
 
 @needs_mujoco
@@ -209,10 +222,10 @@ def test_the_dbc_file_matches_29_bits_on_two_legs(folders, tmp_path):
 @pytest.mark.parametrize("keys", ["extended_ids = true", "data_bit_rate = 2e6, broadcast = true"])
 def test_the_settings_of_can_change_neither_the_motion_nor_the_ring(folders, keys, tmp_path):
     folder = on_bus(tmp_path, f'bus = {{ kind = "can-fd", {keys} }}', folders[1] / "robot.toml")
+    settings = "run.duration_s=0.3", shared_build(folder, folders[1])
     for file in FILES:
         own, default = (
-            simulated(load(str(path / file), ["run.duration_s=0.3"]))
-            for path in (folder, folders[1])
+            simulated(load(str(path / file), settings)) for path in (folder, folders[1])
         )
         assert deviation_deg(own, default) == 0.0
 
