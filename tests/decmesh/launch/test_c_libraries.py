@@ -53,7 +53,7 @@ def test_a_pass_names_only_the_library_of_the_user(robot: Path, tmp_path: Path):
 
 
 def test_in_process_runs_name_the_library_once(robot: Path, tmp_path: Path, caplog):
-    done = decmesh("run", robot, "--twin", cwd=tmp_path)
+    done = decmesh("run", robot, "--twin", "--no-mcap", cwd=tmp_path)
     assert (done.returncode, done.stderr.count(NOTE)) == (0, 1)
     Robot(robot), Robot(robot)
     assert caplog.text.count("libgain.so") == 1
@@ -62,7 +62,7 @@ def test_in_process_runs_name_the_library_once(robot: Path, tmp_path: Path, capl
 def test_a_study_reuses_its_runs_until_the_library_is_rebuilt(robot: Path, tmp_path: Path):
     def notes() -> list[int]:
         options = "--vary", "run.seed=1,2", "--workers", "1", "--out", "out"
-        errors = decmesh("study", robot, *options, cwd=tmp_path).stderr
+        errors = decmesh("study", robot, *options, "--measure=energy_j", cwd=tmp_path).stderr
         return list(map(errors.count, (NOTE, REUSE_NOTE, "libgain.so has changed")))
 
     assert [notes(), notes()] == [[1, 0, 0], [1, 1, 0]]

@@ -40,7 +40,7 @@ ALLOWED = {"testbed": ("early-frames",)}
 
 def verdict(name, folder, *options):
     gate = "--strict", "--allow", "failed-elections"
-    command = "run", name, "--twin", "--json", "--out", folder, *gate, *options
+    command = "run", name, "--twin", "--no-mcap", "--json", "--out", folder, *gate, *options
     done = decmesh(*command)
     summary = json.loads(done.stdout)
     assert (done.returncode == ExitCode.OK) == (summary["status"] == "pass")
