@@ -4,8 +4,8 @@ import json
 from functools import partial
 
 from decmesh.bodies.chain_file import chain_text, scaled_chain
-from tests.bench.commands import EXECUTABLE, Checkout
-from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
+from tests.bench.commands import Checkout, checkouts_of
+from tests.bench.registry import BASELINE, Contender, Figures, Group, Ratio, Settings
 from tests.bench.systems import ZENOH_TUNED, run_job
 
 BOARDS = (8, 20, 30)
@@ -19,16 +19,18 @@ def group(settings: Settings) -> Group:
     for boards in BOARDS:
         chain, bare = f"chain of {boards}", f"bare Zenoh, pinned, {boards} boards"
         contenders += [
-            Contender(chain, partial(_recorded_chain, boards, settings.ticks)),
-            Contender(bare, partial(bare_job, boards=boards)),
+            Contender(chain + suffix, partial(_recorded_chain, checkout, boards, settings.ticks))
+            for suffix, checkout in checkouts_of(settings).items()
         ]
+        contenders.append(Contender(bare, partial(bare_job, boards=boards)))
         label = f"{chain}, of bare Zenoh (goal: {GOAL:.2f})"
         ratios.append(Ratio(label, chain, bare, "ticks_per_s"))
+        if settings.baseline:
+            ratios.append(Ratio(f"{chain}, of baseline", chain, chain + BASELINE, "ticks_per_s"))
     return Group("chains", "recorded chains, a process per board, ticks/s", contenders, ratios)
 
 
-def _recorded_chain(boards: int, ticks: int) -> Figures:
-    checkout = Checkout(EXECUTABLE)
+def _recorded_chain(checkout: Checkout, boards: int, ticks: int) -> Figures:
     tables = scaled_chain(boards, mass_kg=80.0, height_m=1.8, parts="ideal")
     (checkout.folder / "chain.toml").write_text(chain_text(tables))
     checkout.timed(f"run chain.toml --duration {ticks}ms")
