@@ -105,7 +105,7 @@ class LossSearch:
 
 def rate_of(plan: Plan) -> float:
     """Return the share of frames that a plan of a loss search loses."""
-    return plan.impairments[0].level
+    return plan.impairments[0].level if plan.loss is None else plan.loss
 
 
 def _below(rate: float, steps: int) -> float:
