@@ -186,7 +186,7 @@ def test_terminal_page_and_python_show_the_same_table():
 def test_the_printed_table_is_confirmed_but_a_stopped_test_suggests_none(tmp_path, monkeypatch):
     monkeypatch.setenv("COLUMNS", "20")
     file, out = tmp_path / "robot.toml", tmp_path / "stress"
-    file.write_text('extends = "paper"\n[run]\nduration_s = 1.0\nseed = 7\n')
+    file.write_text('extends = "paper"\n[run]\nduration_s = 1.0\ntick_ms = 2\nseed = 7\n')
     stopped = decmesh.stress(file, rows="unplug knee", time_s=1e-6, out=out, workers=1)
     assert (stopped.complete, stopped.suggested_claims) == (False, {})
 

@@ -86,7 +86,8 @@ def test_a_hopeless_delay_is_reported_as_such():
     ],
     ids=["module", "trace", "harmless-trace", "long-trace"],
 )
-def test_the_verdict_covers_modules_and_traces(robot, is_stable, tmp_path):
+def test_the_verdict_covers_modules_and_traces(robot, is_stable, tmp_path, monkeypatch):
+    monkeypatch.setattr(remedy_search, "REMEDIES_MAX", 0)  # The search follows the verdict.
     assert checked(*robot.split()).stable_with_elections is is_stable
     assert passes_test(tmp_path, *robot.split()) is is_stable
 

@@ -129,6 +129,7 @@ def test_the_last_stage_accepts_a_level_sway(quarters_deg, options, is_early, is
     assert (bool(found.open_sway), bool(found.notes)) == (is_open, has_note)
 
 
+@pytest.mark.usefixtures("_forked_workers")
 def test_an_error_in_the_added_time_leaves_the_verdict_with_a_note(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "table_servo.py").write_text(TABLE_SERVO)
@@ -154,7 +155,7 @@ def test_a_strict_run_reports_its_follow_up_and_the_conditions_of_a_trace(tmp_pa
 
 def test_a_strict_run_fails_and_its_recording_is_explained(tmp_path):
     options = [word for setting in UNSTABLE for word in ("--set", setting)]
-    assert decmesh("run", "paper", "--twin", *options, cwd=tmp_path).returncode == 0
+    assert decmesh("run", "paper", "--twin", "--no-mcap", *options, cwd=tmp_path).returncode == 0
     done = decmesh("run", "paper", "--twin", "--strict", *options, "--out", "run", cwd=tmp_path)
     assert done.returncode == 23
     explained = json.loads(decmesh("explain", "run", "--json", cwd=tmp_path).stdout)

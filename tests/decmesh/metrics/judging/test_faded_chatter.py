@@ -7,7 +7,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import durations
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.run_metrics import RunMetrics
-from tests import commands
+from tests.decmesh.metrics.judging.new_bodies import new_body
 from tests.decmesh.recordings import run
 
 pytestmark = pytest.mark.slow
@@ -18,9 +18,7 @@ TURNS = "run.seed=43", "link=[{loss=0.05}]"
 
 @pytest.fixture(scope="module")
 def body(tmp_path_factory):
-    file = tmp_path_factory.mktemp("body") / "body.toml"
-    assert commands.decmesh("new", "--joints=ankle,hip,neck", "--out", file).returncode == 0
-    return str(file)
+    return new_body(tmp_path_factory.mktemp("body"), "--joints=ankle,hip,neck")
 
 
 @pytest.mark.parametrize("duration_s", [2, 8.5, 10, 15])
@@ -54,6 +52,7 @@ def test_a_recording_keeps_the_decision(body, tmp_path):
     assert (stored.status, stored.summary["chatter"]) == ("pass", [])
 
 
+@pytest.mark.usefixtures("_forked_workers")
 def test_the_runs_of_a_stress_test_are_decided_too(body, tmp_path):
     options = {"tolerate": {"cut": "1ms"}, "runs": 4, "workers": 1}
     turns = {"run.seed": 43, "link": [{"loss": 0.05}], "run.duration_s": 8.5}

@@ -7,14 +7,13 @@ import os
 from random import Random
 
 import pytest
-from typer.testing import CliRunner
 
-from decmesh.cli.application import app
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.writing import inline
+from tests.decmesh.metrics.judging.new_bodies import new_body
 
 pytestmark = pytest.mark.slow
 SEEDS = int(os.environ.get("DECMESH_FOLLOW_UP_SEEDS", "1"))
@@ -52,10 +51,7 @@ def run(source, settings, duration_s):
 
 
 def typical_body(folder):
-    file = str(folder / "body.toml")
-    options = ["--mass", "62", "--height", "1.66", "--parts", "typical", "--out", file]
-    assert CliRunner().invoke(app, ["new", *options]).exit_code == 0
-    return file
+    return new_body(folder, "--mass", "62", "--height", "1.66", "--parts", "typical")
 
 
 @pytest.mark.parametrize(

@@ -82,6 +82,7 @@ def test_a_python_law_that_reads_whole_seconds_is_found(tmp_path):
     assert difference_of(RepeatCase(scenario).evaluate()) is not None
 
 
+@pytest.mark.usefixtures("_in_empty_folder", "_forked_workers")
 def test_repeatable_code_gets_no_note_and_no_further_run(tmp_path):
     result = decmesh.test(robot(tmp_path, "self.seeded.random()"), out=tmp_path / "out", workers=1)
     assert NOT_REPEATABLE not in str(result)
@@ -90,7 +91,7 @@ def test_repeatable_code_gets_no_note_and_no_further_run(tmp_path):
 
 def test_the_note_keeps_the_verdict_and_returns_when_a_test_resumes(tmp_path):
     robot(tmp_path, "random.random() if seen.tick >= 250 else 0")
-    options = "test", "robot.toml", "--out", "out", "--json", "--junit", "junit.xml"
+    options = "test", "robot.toml", "--out", "out", "--json", "--junit", "junit.xml", "--workers=1"
     first = command(*options, cwd=tmp_path)
     starts = {*tmp_path.glob("started-*")}
     second = command(*options, cwd=tmp_path)

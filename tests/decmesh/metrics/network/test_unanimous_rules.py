@@ -7,7 +7,7 @@ import pytest
 
 import decmesh
 from decmesh import Candidate, Vote
-from tests import commands
+from tests.decmesh.studies.without_figures import without_figures
 
 pytestmark = pytest.mark.slow
 
@@ -97,8 +97,8 @@ def test_it_counts_the_elections_that_estimates_repair_and_blames_faults_for_the
 def test_measure_consensus_gives_the_advice(tmp_path, rules):
     options = "--graph", "line", "--boards", "4", "--epochs", "10", "--loss", "0,0.3"
     protocol = ",".join(f"{__name__}:{rule.__name__}" for rule in rules)
-    done = commands.decmesh(
-        "measure", "consensus", "--protocol", protocol, *options, "--out", tmp_path
+    done = without_figures(
+        "measure", "consensus", "--protocol", protocol, *options, "--workers=1", "--out", tmp_path
     )
-    assert done.returncode == 0, done.stderr
+    assert done.exit_code == 0, done.stderr
     assert (ADVICE in done.stdout) == (Smallest in rules)

@@ -19,9 +19,10 @@ def short_runs(monkeypatch):
 
 
 def stress(folder, changes=None, **options):
-    return decmesh.stress("paper", set=UPRIGHT | (changes or {}), out=folder, **options)
+    return decmesh.stress("paper", set=UPRIGHT | (changes or {}), out=folder, workers=1, **options)
 
 
+@pytest.mark.usefixtures("_forked_workers")
 def test_no_claim_is_confirmed_at_rest(tmp_path):
     result = stress(tmp_path, tolerate=["loss=99%", "cut-all=10ms"])
     for claim in result.claims:
@@ -31,17 +32,20 @@ def test_no_claim_is_confirmed_at_rest(tmp_path):
 
 
 def test_a_late_disturbance_confirms_only_the_faults_that_last_until_then(tmp_path):
+    """A forked worker would get the short follow-up, which cannot confirm the loss."""
     loss, cut = stress(tmp_path, {"event": [PUSH]}, tolerate=["loss=1%", "cut-all=10ms"]).claims
     assert (loss.status, cut.status) == ("holds", "unconfirmed")
     assert cut.runs > 0
     assert cut.rested > 0
 
 
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_fault_that_disturbs_the_robot_counts(tmp_path):
     (claim,) = stress(tmp_path, tolerate="push=1N", runs=12).claims
     assert (claim.runs, claim.rested) == (10, 0)
 
 
+@pytest.mark.usefixtures("_forked_workers")
 def test_rows_and_rates_at_rest_are_untested(tmp_path):
     result = stress(tmp_path, runs=60, longest_s=0.05)
     cuts = [row for row in result.tolerance if row.fault == "cut"]
@@ -54,6 +58,7 @@ def test_rows_and_rates_at_rest_are_untested(tmp_path):
     assert ("links", ["cut", "one-way", "loss"], "at-rest") in result.untested
 
 
+@pytest.mark.usefixtures("_forked_workers")
 def test_only_bursts_is_not_advised_if_it_is_given(tmp_path):
     result = stress(tmp_path, {"board.*.initial_deg": 0.5}, only="bursts", runs=14)
     (note,) = (note for note in result.notes if "rate was confirmed" in note)
