@@ -2,10 +2,6 @@
 
 import dataclasses
 import os
-import subprocess
-import sys
-import sysconfig
-import tomllib
 from collections import Counter
 from pathlib import Path
 from random import Random
@@ -32,11 +28,11 @@ from protocol.robot.scenario import Scenario
 from protocol.wire.frames import ProtocolError
 from tests.decmesh.launch.random_robots import random_scenario
 from tests.decmesh.reference_runs import run_twin
-from tests.module_agent.c_board import SANITIZED, needs_compiler
+from tests.module_agent.c_board import needs_compiler
+from tests.sanitizers import run_sanitized
 
 pytestmark = pytest.mark.skipif(not LOOP_AVAILABLE, reason="installed without a C compiler")
 
-ROOT = Path(__file__).parents[3]
 SEEDS = range(int(os.environ.get("DECMESH_LOOP_SEEDS", "32")))
 UNDRAWN_COMMANDS = {
     *("heal", "swap", "unplug_midway"),
@@ -330,27 +326,5 @@ remote.test_replies_from_another_thread_wake_the_loop()
 @pytest.mark.slow
 @needs_compiler
 def test_the_sanitizers_find_no_error(tmp_path: Path) -> None:
-    runtime = subprocess.run(
-        ["cc", "-print-file-name=libasan.so"], capture_output=True, text=True, check=True
-    ).stdout.strip()
-    if not Path(runtime).is_file():
-        pytest.skip("the compiler has no shared AddressSanitizer library")
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
-    extensions = {entry["name"]: entry for entry in project["tool"]["setuptools"]["ext-modules"]}
-    extension, library = extensions["plant_server.native.loop_core"], tmp_path / "loop_core.so"
-    options = [*extension["extra-compile-args"], *SANITIZED, "-fno-lto", "-shared", "-fPIC"]
-    options.append(f"-I{sysconfig.get_path('include')}")
-    build = ["cc", *options, *extension["sources"], "-o", library, "-lm"]
-    subprocess.run(build, cwd=ROOT, check=True)
-    # Recording the stack of each of Python's allocations would take most of the time.
-    checks = "detect_leaks=0:malloc_context_size=0"
-    settings = {"LD_PRELOAD": runtime, "ASAN_OPTIONS": checks, "PYTHONMALLOC": "malloc"}
-    result = subprocess.run(
-        [sys.executable, "-c", SANITIZED_RUN, library],
-        cwd=ROOT,
-        env=os.environ | settings,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
+    result = run_sanitized("plant_server.native.loop_core", SANITIZED_RUN, tmp_path)
     assert result.returncode == 0, result.stderr

@@ -1,10 +1,5 @@
 """A board's ticks in C send the same bytes and keep the same counts as its Python loop."""
 
-import os
-import subprocess
-import sys
-import sysconfig
-import tomllib
 from collections import Counter, deque
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -34,11 +29,11 @@ from protocol.wire import keys
 from protocol.wire.frames import Observation, ProtocolError, checked_body, decode, seal
 from protocol.wire.timing import NOT_RECEIVED, Timing
 from protocol.wire.wiring import rig_of
-from tests.module_agent.c_board import SANITIZED, needs_compiler
+from tests.module_agent.c_board import needs_compiler
+from tests.sanitizers import run_sanitized
 
 pytestmark = pytest.mark.skipif(not C_AVAILABLE, reason="the C extension is not built")
 
-ROOT = Path(__file__).parents[3]
 SCENARIOS = ("paper", "lossy", "ring", "biped")
 TICKS = 80
 OBSERVATION, RECONNECTION = -1, -2
@@ -339,25 +334,5 @@ for seed in range(100, 124):
 @pytest.mark.slow
 @needs_compiler
 def test_the_sanitizers_find_no_error(tmp_path: Path) -> None:
-    runtime = subprocess.run(
-        ["cc", "-print-file-name=libasan.so"], capture_output=True, text=True, check=True
-    ).stdout.strip()
-    if not Path(runtime).is_file():
-        pytest.skip("the compiler has no shared AddressSanitizer library")
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
-    extensions = {entry["name"]: entry for entry in project["tool"]["setuptools"]["ext-modules"]}
-    extension, library = extensions["module_agent.firmware.board_core"], tmp_path / "board_core.so"
-    options = [*extension["extra-compile-args"], *SANITIZED, "-shared", "-fPIC"]
-    options.append(f"-I{sysconfig.get_path('include')}")
-    build = ["cc", *options, *extension["sources"], "-o", library, "-lm"]
-    subprocess.run(build, cwd=ROOT, check=True)
-    settings = {"LD_PRELOAD": runtime, "ASAN_OPTIONS": "detect_leaks=0", "PYTHONMALLOC": "malloc"}
-    result = subprocess.run(
-        [sys.executable, "-c", SANITIZED_RUN, library],
-        cwd=ROOT,
-        env=os.environ | settings,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
+    result = run_sanitized("module_agent.firmware.board_core", SANITIZED_RUN, tmp_path)
     assert result.returncode == 0, result.stderr

@@ -1,11 +1,6 @@
 """The body in C is bit-identical to the body in Python, on random bodies and commands."""
 
-import os
 import random
-import subprocess
-import sys
-import sysconfig
-import tomllib
 from collections import Counter
 from collections.abc import Callable
 from math import inf
@@ -31,13 +26,13 @@ from protocol.arithmetic.functions import LIBM, PORTABLE
 from protocol.robot.events import Push, Tilt, Translation, Wrench
 from protocol.robot.hardware import FootSpec
 from protocol.robot.stimuli import AbsolutePoints, Points, Prts, RaisedCosine, Ramp, Sines, Stimulus
-from tests.module_agent.c_board import SANITIZED, needs_compiler
+from tests.module_agent.c_board import needs_compiler
 from tests.plant_server.body.c_interface import SteppedBody
 from tests.plant_server.body.oracle import random_segments, random_structure, with_rotors
+from tests.sanitizers import run_sanitized
 
 pytestmark = pytest.mark.skipif(not COMPILED, reason="installed without a C compiler")
 
-ROOT = Path(__file__).parents[3]
 ALL_SENSORS = frozenset({"imu", "foot"})
 IMU_HEIGHT_M = 0.07
 SCRATCH = {"_motors_only", "_support_j", "chain", "model", "locked"}
@@ -261,26 +256,5 @@ for engine in ("plain", "stops", "friction"):
 @pytest.mark.slow
 @needs_compiler
 def test_the_sanitizers_find_no_error(tmp_path: Path) -> None:
-    runtime = subprocess.run(
-        ["cc", "-print-file-name=libasan.so"], capture_output=True, text=True, check=True
-    ).stdout.strip()
-    if not Path(runtime).is_file():
-        pytest.skip("the compiler has no shared AddressSanitizer library")
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
-    extensions = {entry["name"]: entry for entry in project["tool"]["setuptools"]["ext-modules"]}
-    library, include = tmp_path / "body_core.so", sysconfig.get_path("include")
-    options = ["-std=c11", "-ffp-contract=off", "-shared", "-fPIC", f"-I{include}"]
-    sources = extensions["plant_server.body.body_core"]["sources"]
-    subprocess.run(
-        ["cc", *SANITIZED, *options, *sources, "-o", library, "-lm"], cwd=ROOT, check=True
-    )
-    settings = {"LD_PRELOAD": runtime, "ASAN_OPTIONS": "detect_leaks=0", "PYTHONMALLOC": "malloc"}
-    result = subprocess.run(
-        [sys.executable, "-c", SANITIZED_RUN, library],
-        cwd=ROOT,
-        env=os.environ | settings,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
+    result = run_sanitized("plant_server.body.body_core", SANITIZED_RUN, tmp_path)
     assert result.returncode == 0, result.stderr
