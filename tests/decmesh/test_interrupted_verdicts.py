@@ -23,7 +23,7 @@ run.duration_s = 3
 event = [{at_s = 2.8, do = "loss", loss = 0.01, duration_s = 0.01}]
 """
 """It passes, but only after a follow-up."""
-CLAIM = 'extends = "paper"\nrun.duration_s = 3\ntolerate.loss = "1%"\n'
+CLAIM = 'extends = "paper"\nrun.duration_s = 3\nrun.tick_ms = 5\ntolerate.loss = "1%"\n'
 FOLLOW_UP = "decmesh.metrics.analysis.simulate_follow_up"
 RESULT = "decmesh.sweep.journal.Journal.write"
 BATCH = "decmesh.studies.study.run.Study.run"
@@ -55,7 +55,7 @@ CASES = {
     "study-failure": Case(f"{STUDY}300,30", RESULT, 2, r"^Verdict: FAIL"),
     "optimise-between-batches": Case(SEARCH, BATCH, 2, IN_TEXT),
     "run-follow-up": Case("run robot.toml --twin --strict", FOLLOW_UP, 1, NOTHING),
-    "paper": Case("paper --twin --set run.duration_s=3", LAUNCH, 2, IN_TEXT),
+    "paper": Case("paper --twin --set run.duration_s=0.3", LAUNCH, 2, IN_TEXT),
     "test-follow-up": Case("test robot.toml --workers 1 --json", FOLLOW_UP, 1, IN_JSON),
     "test-claim": Case("test claim.toml --workers 1", RESULT, 4, r"^INCONCLUSIVE:"),
     "stress": Case("stress claim.toml --workers 1 --tolerate loss=1%", RESULT, 4, "unconfirmed"),
@@ -86,7 +86,7 @@ def test_an_interrupted_command_does_not_pass(case, tmp_path):
 @needs_linux("the fork server")
 @pytest.mark.slow
 def test_a_run_that_is_stopped_in_its_follow_up_is_recovered_with_its_options(tmp_path):
-    command = "run paper --twin --strict --set run.duration_s=3 --loss 20% --out out"
+    command = "run paper --twin --strict --set run.duration_s=1 --loss 20% --out out"
     done = decmesh(*command.split(), cwd=tmp_path, env=interrupting(FOLLOW_UP, 1))
     summary = tmp_path / "out/summary.json"
     assert (done.returncode, summary.exists()) == (ExitCode.STOPPED, False)

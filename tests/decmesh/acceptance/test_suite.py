@@ -91,6 +91,7 @@ def test_an_unfinished_test_is_inconclusive(tmp_path: Path) -> None:
     assert done.stdout.splitlines()[-1].startswith("INCONCLUSIVE")
 
 
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_resumed_test_reuses_only_matching_runs(tmp_path: Path) -> None:
     file, out = tmp_path / "robot.toml", tmp_path / "out"
     file.write_text(PUSHED)
@@ -106,6 +107,7 @@ def test_a_resumed_test_reuses_only_matching_runs(tmp_path: Path) -> None:
     assert "no fault was tested" in allowed.checks[0].message
 
 
+@pytest.mark.usefixtures("_forked_workers")
 def test_two_legs_get_the_rounds_that_the_slower_leg_needs(tmp_path: Path) -> None:
     pytest.importorskip("mujoco")
     file = tmp_path / "legs.toml"
@@ -120,6 +122,7 @@ def test_two_legs_get_the_rounds_that_the_slower_leg_needs(tmp_path: Path) -> No
 
 
 @pytest.mark.parametrize(("initial_deg", "status"), [(0, "pass"), (1, "fail")])
+@pytest.mark.usefixtures("_forked_workers")
 def test_an_unstable_loop_gets_a_note_if_it_passes(
     tmp_path: Path, initial_deg: int, status: str
 ) -> None:

@@ -63,6 +63,7 @@ def test_a_requirement_shows_its_text_and_its_value():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_run_and_a_study_show_the_violated_requirement():
     assert f"{IMPOSSIBLE} is violated" in saferepr(decmesh.run("paper", set=SHORT))
     table = decmesh.study("paper", {"run.seed": [1, 2]}, set=SHORT, workers=1)

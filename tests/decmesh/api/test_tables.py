@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 import decmesh
-from tests import commands
+from tests.decmesh.studies.without_figures import without_figures
 
 SHORT = {"run.duration_s": 0.2}
 SCRIPT = """
@@ -52,9 +52,7 @@ def assert_same_cells(table: decmesh.Table, file: Path) -> None:
 @pytest.mark.slow
 def test_a_study_has_the_rows_of_the_command_for_any_number_of_workers(tmp_path: Path) -> None:
     options = "--vary link.loss=0,0.5,1.5 --seeds 2 --set run.duration_s=0.2 --workers 2 --out cli"
-    done = commands.decmesh(
-        "study", "paper", *options.split(), "--require", "agreed == 1", cwd=tmp_path
-    )
+    done = without_figures("study", "paper", *options.split(), "--require", "agreed == 1")
     with pytest.warns(UserWarning, match="2 of 6 runs failed"):
         table = decmesh.study(
             decmesh.Scenario("paper"),
@@ -76,7 +74,7 @@ def test_a_study_has_the_rows_of_the_command_for_any_number_of_workers(tmp_path:
 @pytest.mark.slow
 def test_a_measurement_has_the_rows_of_the_command(tmp_path: Path) -> None:
     options = "--boards 3,6 --graph line,ring --loss 0,0.3 --epochs 20 --workers 2 --out cli"
-    commands.decmesh("measure", "consensus", *options.split(), cwd=tmp_path)
+    without_figures("measure", "consensus", *options.split())
     table = decmesh.measure_consensus(
         boards=[3, 6], graph=["line", "ring"], loss=[0, 0.3], epochs=20, workers=1, out="api"
     )

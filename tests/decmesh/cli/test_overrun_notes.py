@@ -8,7 +8,7 @@ import pytest
 import decmesh as api
 from tests.commands import decmesh
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_forked_workers")]
 
 
 def _robot(folder: Path, overruns_s: list[float], more: str = "") -> Path:
@@ -18,7 +18,9 @@ def _robot(folder: Path, overruns_s: list[float], more: str = "") -> Path:
     return file
 
 
-@pytest.mark.parametrize("command", ["check", "test", "run --twin", "study --seeds 2"])
+@pytest.mark.parametrize(
+    "command", ["check", "test", "run --twin", "study --seeds 2 --measure energy_j"]
+)
 def test_a_late_overrun_gets_a_note_and_keeps_the_exit_code(tmp_path: Path, command: str) -> None:
     name, *options = command.split()
     done = decmesh(name, str(_robot(tmp_path, [0.499, 0.5, 500])), *options, cwd=tmp_path)

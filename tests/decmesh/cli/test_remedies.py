@@ -25,7 +25,7 @@ from tests.commands import decmesh
 ROOT = Path(__file__).parents[3]
 ROBOTS = {"paper": ("paper", "ankle-hip"), "chain": ("chain --set body.modules=3", "j1-j3")}
 """The arguments that select each robot, and a spare link for it."""
-RUN = "run {robot} --twin --duration 0.3"
+RUN = "run {robot} --twin --no-mcap --duration 0.3"
 SHORT = "{robot} --set run.duration_s=0.1 --workers 1"
 
 
@@ -64,7 +64,7 @@ REMEDIES = {
         f"test {SHORT} --allow chatter", r"e\.g\. (--set [^\s;]+)", removed="--allow chatter"
     ),
     "study --duration": Remedy(
-        "study {robot} --seeds 2 --workers 1 --duration 1",
+        "study {robot} --seeds 2 --workers 1 --measure energy_j --duration 1",
         r"e\.g\. (--set [^\s;]+)",
         removed="--duration 1",
     ),

@@ -7,7 +7,18 @@ from tests.commands import decmesh
 
 
 def test_the_recommended_gate_accepts_elections_that_fail_under_loss(tmp_path: Path) -> None:
-    study = ("study", "lossy", "--seeds", "1", "--workers", "1", "--out", "out")
+    study = (
+        "study",
+        "lossy",
+        "--seeds",
+        "1",
+        "--workers",
+        "1",
+        "--measure",
+        "agreed",
+        "--out",
+        "out",
+    )
     advice = re.search(r"fall,\s+add\s+(--\S+)\s+(\S+)", decmesh(*study, cwd=tmp_path).stdout)
     assert advice
     gated = decmesh(*study, *advice.groups(), cwd=tmp_path)

@@ -70,7 +70,10 @@ def noted(stderr):
     ("argv", "keys"),
     [
         (["run", "robot.toml", "--twin"], [REALTIME, SECURITY, ALLOW]),
-        (["study", "robot.toml", "--seeds", "2", "--workers", "1"], [REALTIME, SECURITY, ALLOW]),
+        (
+            ["study", "robot.toml", "--seeds", "2", "--workers", "1", "--measure", "energy_j"],
+            [REALTIME, SECURITY, ALLOW],
+        ),
         (["tune", "robot.toml", "--gains", "damping"], [REALTIME, ALLOW, REQUIRE]),
     ],
     ids=["run", "study", "tune"],
@@ -94,6 +97,7 @@ def test_check_warns_of_unused_keys_and_of_a_program_and_keeps_its_verdicts():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_no_paper_figures")
 def test_paper_and_te_report_a_setting_that_defeats_their_comparison():
     off = "--set", "election.enabled=false", *ALL_SET
     stderr = command("paper", "--twin", *off).stderr
@@ -107,6 +111,7 @@ def test_paper_and_te_report_a_setting_that_defeats_their_comparison():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_study_names_only_a_key_that_none_of_its_points_uses():
     changes = {"run.duration_s": 0.1, "election.protocol": "event-triggered"}
     study = partial(decmesh.study, "paper", workers=1)
@@ -137,6 +142,7 @@ def test_a_posture_study_of_a_built_in_scenario_has_no_note(name):
 
 @pytest.mark.slow
 @needs_compiler
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_consensus_measurement_names_the_faults_of_a_scenario_but_no_key_of_the_template():
     command("firmware", "own", "--template", "minimal")
     Path("faulty.toml").write_text(
@@ -176,6 +182,7 @@ def test_a_generated_file_has_no_note(argv):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("call", [decmesh.run, decmesh.Robot, decmesh.test])
+@pytest.mark.usefixtures("_forked_workers")
 def test_the_api_warns_at_the_call(call):
     with pytest.warns(UserWarning, match=UNUSED) as warnings:
         call("robot.toml")

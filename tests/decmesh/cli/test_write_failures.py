@@ -17,8 +17,12 @@ from decmesh.launch.folders import CLAIM
     [
         ("deploy paper --to", "shutil.copyfile", set()),
         ("keys paper --to", "os.fsync", set()),
-        ("new --mass 80 --height 1.8 --out", "os.fsync", set()),
-        ("measure consensus --boards 3 --epochs 20 --out", "os.fsync", {"target", "runs.jsonl"}),
+        ("new --mass 80 --height 1.8 --joints ankle --out", "os.fsync", set()),
+        (
+            "measure consensus --boards 3 --graph line --loss 0 --epochs 20 --out",
+            "os.fsync",
+            {"target", "runs.jsonl"},
+        ),
     ],
 )
 def test_no_unfinished_file_is_left(command, failing, kept, tmp_path, monkeypatch):

@@ -5,6 +5,7 @@ import pytest
 from decmesh.evaluation.chain_rules import OPTION, ChainFailure
 from decmesh.scenario.load import load
 from tests.commands import decmesh
+from tests.decmesh.cli.quick_explain import explain_without_shortening
 
 LATE = '{at_s=0.5, do="delay", link="all", delay_ms=5}'
 UNPLUG = '{at_s=3, do="unplug", joint="j5", duration_s=2.5}'
@@ -20,9 +21,11 @@ PUSH = '{at_s=5.5, do="push", segment="s8", force_n=5000, duration_s=0.3}'
 def test_the_commands_agree_and_their_remedy_works(modules, events, helps, tmp_path):
     text = f"body.modules = {modules}\nelection.rounds = 60\nrun.duration_s = 6\nevent = [{events}]"
     (tmp_path / "robot.toml").write_text(text, "utf-8")
-    for command in ("run robot.toml --twin --out fall", "test robot.toml", "explain fall"):
-        result = decmesh(*command.split(), cwd=tmp_path)
-        output = " ".join((result.stdout + result.stderr).split())
+    commands = "run robot.toml --twin --no-mcap --out fall", "test robot.toml --workers 1"
+    results = [decmesh(*command.split(), cwd=tmp_path) for command in commands]
+    explanation = explain_without_shortening("fall", tmp_path)
+    for printed in (*(result.stdout + result.stderr for result in results), explanation):
+        output = " ".join(printed.split())
         assert "FAIL" in output
         assert (OPTION in output) == ("this run passes" in output) == helps, output
     assert (decmesh("test", "robot.toml", *OPTION.split(), cwd=tmp_path).returncode == 0) == helps
@@ -38,7 +41,7 @@ def test_a_strict_run_is_not_promised_a_pass_with_failed_elections():
 def test_a_refuted_claim_gets_the_hint(tmp_path):
     text = 'extends = "chain"\nelection.rounds = 60\ntolerate.delay = "5ms"'
     (tmp_path / "robot.toml").write_text(text, "utf-8")
-    result = decmesh("test", "robot.toml", "--json", cwd=tmp_path)
+    result = decmesh("test", "robot.toml", "--json", "--workers=1", cwd=tmp_path)
     assert (result.returncode, OPTION in result.stdout) == (24, True)
 
 

@@ -13,6 +13,7 @@ import pytest
 from decmesh.metrics.network.line_loads import line_loads
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
+from tests.decmesh.cli.test_recordings import _unencoded_pictures  # noqa: F401
 from tests.decmesh.emulation import needs_mujoco
 from tests.module_agent.step.projects import _cache, needs_compiler  # noqa: F401
 from tests.module_agent.step.test_network_template import CAN_RING, cli, written
@@ -91,6 +92,7 @@ def test_the_loads_over_time_add_up_to_those_of_the_plant(bus):
     assert np.allclose(line_loads(run, slice(33, 40), 5)[:, 1], loads[:, 38:40].mean(axis=1))
 
 
+@pytest.mark.usefixtures("_unencoded_pictures")
 def test_the_report_names_each_line(tmp_path):
     cli("run", "can-fd", "--twin", "--set=bus.per=cable", "--duration=0.1", "--out", tmp_path / "a")
     cli("report", tmp_path / "a")

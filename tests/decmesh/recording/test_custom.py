@@ -22,7 +22,7 @@ from decmesh.scenario.load import load
 from plant_server.spool.spool import Spool
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import CustomClass
-from tests.decmesh.cli.test_recordings import invoke
+from tests.decmesh.cli.test_recordings import _unencoded_pictures, invoke  # noqa: F401
 from tests.decmesh.spools import run_to_spool, spool
 from tests.module_agent.custom_parts import ELECTION, SERVO
 from tests.realtime.robot import Host, RealtimeRobot
@@ -146,7 +146,7 @@ def test_built_in_controllers_are_executed_only_if_their_hash_matches() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("_each_core_count")
+@pytest.mark.usefixtures("_each_core_count", "_unencoded_pictures")
 def test_no_command_executes_code_named_by_a_recording(files: Files) -> None:
     records = files.recorded(PD_SERVO, None, "run.duration_s=0.3")
     path = files.folder / "run.mcap"

@@ -18,7 +18,7 @@ from decmesh.recording.table_files import write_tables
 from decmesh.recording.time_range import TimeRange
 from decmesh.tabular import columns
 from tests.decmesh.cli.test_recordings import invoke, read_csv, write_spool_file
-from tests.decmesh.spools import realtime_spool, spool, timed
+from tests.decmesh.spools import native_spool, realtime_spool, spool, timed
 from tests.recorded import replay, tables, write_mcap
 
 RUNS = {
@@ -82,7 +82,7 @@ def test_a_time_range_is_a_slice_of_the_whole_run(name, tmp_path, monkeypatch):
 @pytest.mark.slow
 def test_a_time_range_decompresses_only_its_own_chunks(tmp_path, monkeypatch):
     shrink(monkeypatch)
-    write_mcap(spool("paper", "run.duration_s=1"), tmp_path / "run.mcap")
+    write_mcap(native_spool("paper", "run.duration_s=1"), tmp_path / "run.mcap")
     read, original = [], container._decompressed
     monkeypatch.setattr(
         container, "_decompressed", lambda stored_chunk: read.append(1) or original(stored_chunk)

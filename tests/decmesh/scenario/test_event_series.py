@@ -152,6 +152,7 @@ def test_a_list_drops_a_series_unless_it_has_every_occurrence(
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_forked_workers")
 def test_occurrences_that_cannot_act_make_a_test_inconclusive(tmp_path: Path) -> None:
     outage = {"at_s": 0.05, "do": "unplug", "joint": "knee", "duration_s": 0.15}
     series = KINDS[6] | {"at_s": 0.1, "duration_s": 0.001, "every_s": 0.002, "count": 100}

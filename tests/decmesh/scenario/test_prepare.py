@@ -73,6 +73,7 @@ def test_python_does_not_log_the_note_that_loading_has_issued(caplog):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_study_logs_more_notes_than_its_limit_without_a_warning(caplog):
     times = [[5 + index] for index in range(12)]
     vary = {"board.hip.clock.overrun_at_s": times}

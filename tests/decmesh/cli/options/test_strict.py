@@ -37,7 +37,11 @@ def raising_scenario(folder, base="paper"):
         (("run", "paper", "--twin"), ("--strict",), ExitCode.OK),
         (("run", "paper", "--twin"), ("--set", "link.delay_ms=2"), ExitCode.OK),
         (("run", "paper", "--twin"), ("--set", "link.delay_ms=2", "--strict"), ExitCode.WARNED),
-        (("study", "paper"), ("--vary", "link.delay_ms=0,2", "--strict"), ExitCode.WARNED),
+        (
+            ("study", "paper"),
+            ("--vary", "link.delay_ms=0,2", "--measure=agreed", "--strict"),
+            ExitCode.WARNED,
+        ),
     ],
 )
 def test_strict_turns_a_warning_into_an_exit_code(tmp_path, command, options, code):

@@ -43,6 +43,7 @@ def test_run_prints_the_note(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_forked_workers")
 def test_a_study_gives_the_note_once():
     settings = {"event": [{"at_s": 0.01, "do": "heal", "link": "all"}], "run.duration_s": 0.3}
     with pytest.warns(UserWarning, match=r"link\.loss applies from the start") as notes:

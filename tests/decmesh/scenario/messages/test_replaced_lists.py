@@ -78,10 +78,11 @@ def test_check_lists_the_note():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "command", ["study hotplug-limp --seeds 1", "stress hotplug-limp --rows cut --runs 20"]
+    "command",
+    ["study hotplug-limp --seeds 1 --measure energy_j", "stress hotplug-limp --rows cut --runs 20"],
 )
 def test_study_and_stress_print_the_note_once(command):
-    settings = "--set", LOSS, "--set", "run.duration_s=1.1"
+    settings = "--set", LOSS, "--set", "run.duration_s=1.1", "--set", "run.tick_ms=5"
     result = decmesh(*command.split(), *settings, "--workers", "1", "--out", "out")
     assert "out" in result.stdout, result.stderr
     assert result.stderr.count("replace 2 events of hotplug-limp") == 1
