@@ -13,6 +13,9 @@ Differences from a reader's session:
 - The README's ten seconds of `hotplug` run in-process, which gives the same results.
   `tests/system/test_screen.py` runs the start of that command in processes.
 - Robots use a private port range.
+
+`run_in_clone` starts a new interpreter for each command, and hides the robots of other tests.
+Blocks that neither clone nor look for a running robot use `run_blocks`, which forks its commands.
 """
 
 import os
@@ -21,12 +24,14 @@ import shlex
 import signal
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from decmesh.launch import rigs
 from protocol.wire.wiring import Rig
-from tests.commands import decmesh
+from tests import forks
+from tests.commands import _server, decmesh
 from tests.docs.documents import (
     ROOT,
     Block,
@@ -36,9 +41,11 @@ from tests.docs.documents import (
 from tests.ports import in_rig_folder_only
 
 LIMIT_S = 300.0
+STOP_TIMEOUT_S = 5.0
 WIDTH = {"COLUMNS": "80"}
 """The width of the documented output. In a terminal, commands would inherit another from pytest."""
 MARK = "@@ end of block"
+FORKED_COMMAND = Path(__file__).with_name("forked_command.py")
 COPIED = ("Makefile", "pyproject.toml", "requirements.lock", "protocol", "module_agent",
           "plant_server", "deploy")  # fmt: skip
 TABLES = Path("deploy", "decmesh", "scenario", "schema", "tables.py")
@@ -48,10 +55,12 @@ PORTS = 4 * rigs.PORT_STRIDE
 """Enough ports for four robots at a time."""
 PRELUDE = """\
 set -euo pipefail
+pip() { test "$1" = install; }
+"""
+CLONE_PRELUDE = """\
 unset XDG_RUNTIME_DIR
 export PYTEST_DISABLE_PLUGIN_AUTOLOAD=1  # The reader has installed none.
 export TMPDIR="$PWD"  # Robots that run on this machine meanwhile are not found.
-pip() { test "$1" = install; }
 git() {
   test "$1 $2 $3" = "clone … decmesh"
   mkdir -p decmesh/.venv/bin
@@ -70,11 +79,10 @@ INSTALLATION = Block(
 )
 
 
-def script(steps: list[Block], base_port: int, *, shorter: str) -> str:
-    """Join a document's blocks into one shell script that prints `MARK` after each."""
+def clone_prelude(base_port: int) -> str:
     assert (ROOT / TABLES).read_text(encoding="utf-8").count(DEFAULT) == 1
     prelude, values = (
-        PRELUDE,
+        CLONE_PRELUDE,
         {
             "root": ROOT,
             "python": sys.executable,
@@ -86,7 +94,12 @@ def script(steps: list[Block], base_port: int, *, shorter: str) -> str:
     )
     for name, value in values.items():
         prelude = prelude.replace(f"{{{name}}}", str(value))
-    lines = [prelude]
+    return prelude
+
+
+def script(prelude: str, steps: list[Block], *, shorter: str = "") -> str:
+    """Join a document's blocks into one shell script that prints `MARK` after each."""
+    lines = [PRELUDE, prelude]
     for block in steps:
         if block.file is not None:
             lines.append(f"cat > {block.file} <<'END OF FILE'\n{block.text}END OF FILE")
@@ -98,14 +111,24 @@ def script(steps: list[Block], base_port: int, *, shorter: str) -> str:
     return "\n".join(lines)
 
 
-def run_blocks(steps: list[Block], folder: Path, *, shorter: str = "") -> list[str]:
+def run_blocks(steps: list[Block], folder: Path) -> list[str]:
     """Run the blocks and return the standard output of each bash block."""
+    program, descriptors = "-m decmesh", []
+    if sys.platform == "linux" and forks.policy.may_fork:
+        descriptors = [_server().requests.fileno()]
+        program = f'"{FORKED_COMMAND}" {descriptors[0]}'
+    prelude = f'python() {{ "{sys.executable}" "$@"; }}\ndecmesh() {{ python {program} "$@"; }}'
+    return _run_script(script(prelude, steps), folder, descriptors)
+
+
+def run_in_clone(steps: list[Block], folder: Path, *, shorter: str = "") -> list[str]:
+    """Like `run_blocks`, for steps that begin with `git clone` or with `INSTALLATION`."""
     rig = Rig("document", "127.0.0.1", 17_700, boards=PORTS - 1)
     with in_rig_folder_only(rigs.claim_ports(rig, folder, name="document")) as base_port:
-        return _run_script(script(steps, base_port, shorter=shorter), folder)
+        return _run_script(script(clone_prelude(base_port), steps, shorter=shorter), folder)
 
 
-def _run_script(text: str, folder: Path) -> list[str]:
+def _run_script(text: str, folder: Path, descriptors: Sequence[int] = ()) -> list[str]:
     path = folder / "blocks.sh"
     path.write_text(text, encoding="utf-8")
     shell = subprocess.Popen(
@@ -117,15 +140,25 @@ def _run_script(text: str, folder: Path) -> list[str]:
         stderr=subprocess.PIPE,
         text=True,
         start_new_session=True,
+        pass_fds=descriptors,
     )
     try:
         out, err = shell.communicate(timeout=LIMIT_S)
     finally:
         if shell.poll() is None:
-            with shell:  # Open pipes would fail a later test with a `ResourceWarning`.
-                os.killpg(shell.pid, signal.SIGKILL)
+            _stop(shell)
     assert shell.returncode == 0, f"after:\n{out[-2000:]}\n{err[-2000:]}"
     return [part.strip("\n") for part in out.split(f"{MARK}\n")[:-1]]
+
+
+def _stop(shell: subprocess.Popen[str]) -> None:
+    """End the shell's process group. SIGTERM also ends the forks, which are outside it."""
+    # Open pipes would fail a later test with a `ResourceWarning`.
+    with shell, suppress(ProcessLookupError):
+        os.killpg(shell.pid, signal.SIGTERM)
+        with suppress(subprocess.TimeoutExpired):
+            shell.communicate(timeout=STOP_TIMEOUT_S)
+        os.killpg(shell.pid, signal.SIGKILL)
 
 
 def expected(steps: list[Block]) -> Iterator[tuple[int, str]]:

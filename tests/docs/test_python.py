@@ -12,7 +12,7 @@ from unittest.mock import patch
 import pytest
 
 from tests.docs.documents import CHAPTERS, Block, blocks, session, text_of
-from tests.docs.shell import INSTALLATION, check, run_blocks
+from tests.docs.shell import check, run_blocks
 
 pytestmark = pytest.mark.slow
 
@@ -39,7 +39,7 @@ def programs() -> Iterator[tuple[Block, str]]:
 
 
 def test_commands_of_the_guide_print_the_documented_output(folder: Path) -> None:
-    steps = [INSTALLATION, Block("bash", "exec 2>&1\n", None)]  # A terminal shows both streams.
+    steps = [Block("bash", "exec 2>&1\n", None)]  # A terminal shows both streams.
     for block in blocks(GUIDE):
         steps += session(block) if block.kind == "console" else [block] * (block.kind == "bash")
     check(steps, run_blocks(steps, folder))

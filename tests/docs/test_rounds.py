@@ -4,9 +4,11 @@ import re
 from pathlib import Path
 
 import pytest
+from typer.testing import CliRunner
 
+from decmesh.cli.application import app
 from tests.docs.documents import CHAPTERS, FENCE, Block, blocks, section
-from tests.docs.shell import INSTALLATION, check_session, run_blocks
+from tests.docs.shell import check_session, run_blocks
 
 pytestmark = pytest.mark.slow
 
@@ -24,7 +26,7 @@ def command_of(title: str) -> str:
 
 
 def output_of(command: str, folder: Path) -> str:
-    return run_blocks([INSTALLATION, Block("bash", f"{command}\n", None)], folder)[-1]
+    return run_blocks([Block("bash", f"{command}\n", None)], folder)[-1]
 
 
 @pytest.mark.parametrize("block", SESSIONS, ids=lambda block: "-".join(block.text.split()[2:4]))
@@ -41,11 +43,16 @@ def test_own_protocol_gets_its_wall_clock_latency_and_failover(tmp_path: Path) -
 
 
 @pytest.mark.processes
-def test_runs_of_seven_boards_are_compared_by_wall_clock_latency(tmp_path: Path) -> None:
-    output_of(
-        command_of("Plot the wall-clock latency").replace("--duration 1", "--duration 0.5"),
-        tmp_path,
-    )
+def test_runs_of_seven_boards_are_compared_by_wall_clock_latency(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    runs, _, report = command_of("Plot the wall-clock latency").rpartition("\ndecmesh ")
+    output_of(runs.replace("--duration 1", "--duration 0.5"), tmp_path)
+    monkeypatch.chdir(tmp_path)
+    # The figures are built, but rendering them would take longer than the runs.
+    monkeypatch.setattr("decmesh.report.pictures.encode_figure", lambda *_: b"")
+    result = CliRunner().invoke(app, report, catch_exceptions=False)
+    assert result.exit_code == 0, result.output
     (page,) = tmp_path.glob("runs/*/report.html")
     assert "wall_latency_p50_ms" in page.read_text()
 
@@ -59,5 +66,5 @@ def test_settings_for_classical_can_are_valid_and_pass(tmp_path: Path) -> None:
 
 def test_each_host_gets_only_its_own_certificate(tmp_path: Path) -> None:
     steps = [block for block in blocks(HOSTS) if block.file or block.kind == "bash"]
-    run_blocks([INSTALLATION, *steps], tmp_path)
+    run_blocks(steps, tmp_path)
     assert {path.name for path in (tmp_path / "far/knee/keys").iterdir()} == {"ca.pem", "knee.pem"}

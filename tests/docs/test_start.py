@@ -3,23 +3,20 @@
 import re
 import shlex
 import shutil
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from protocol.process.exit_codes import ExitCode
+from tests.commands import decmesh
 from tests.decmesh.emulation import needs_extensions, needs_mujoco
 from tests.docs.documents import CHAPTERS, ROOT, Block, blocks, section, text_of
-from tests.docs.shell import INSTALLATION, check, check_session, run_blocks
+from tests.docs.shell import check, check_session, run_blocks, run_in_clone
 
 pytestmark = [pytest.mark.slow, pytest.mark.processes]
 
 START = CHAPTERS / "start.md"
 URDF = Path("deploy", "examples", "small.urdf")
-INSTALLED = Block("bash", f'decmesh() {{ "{sys.executable}" -m decmesh "$@"; }}\n', None)
-"""Replaces the clone for steps that start no robot in processes, and so need no private ports."""
 
 
 def steps_of(title: str, folder: Path) -> list[Block]:
@@ -31,7 +28,7 @@ def steps_of(title: str, folder: Path) -> list[Block]:
 
 def test_installation_and_three_uses_print_the_documented_output(tmp_path: Path) -> None:
     steps = blocks(START)[: -len(steps_of("Tutorial", tmp_path))]
-    out = run_blocks(steps, tmp_path)
+    out = run_in_clone(steps, tmp_path)
     check(steps, out)
     assert re.search(
         r"^Plug +hip unplugged .*: time to leader \d+ ms", "\n".join(out[1:]), re.MULTILINE
@@ -41,7 +38,7 @@ def test_installation_and_three_uses_print_the_documented_output(tmp_path: Path)
 
 def test_tutorial_commands_print_the_documented_output(tmp_path: Path) -> None:
     last_step = steps_of("6. Test your own robot", tmp_path)
-    steps = [INSTALLATION, *steps_of("Tutorial", tmp_path)[: -len(last_step)]]
+    steps = steps_of("Tutorial", tmp_path)[: -len(last_step)]
     # The command for CI resumes the passing test, instead of repeating its runs.
     steps = [
         block._replace(text=re.sub(r"(?m)^decmesh test [^|\n]*$", r"\g<0> --out fixed", block.text))
@@ -67,7 +64,7 @@ def test_tutorial_gate_fails_without_the_fix(tmp_path: Path) -> None:
     (robot,) = (block.text for block in steps if block.file == "robot.toml")
     (command,) = (block.text for block in steps if "--junit" in block.text)
     (tmp_path / "robot.toml").write_text(robot, encoding="utf-8")
-    gate = subprocess.run([sys.executable, "-m", *shlex.split(command)], cwd=tmp_path, check=False)
+    gate = decmesh(*shlex.split(command)[1:], cwd=tmp_path)
     assert gate.returncode == ExitCode.VIOLATED
     assert re.search("<failure .*sole-exceeded", text_of(tmp_path / "results.xml"))
 
@@ -79,7 +76,7 @@ def test_imported_robot_fails_a_claim_and_passes_with_the_proposed_cable(tmp_pat
     """The fix is tested on the finding, because confirming the claim takes over 1,000 runs."""
     (tmp_path / URDF).parent.mkdir(parents=True)
     shutil.copy(ROOT / URDF, tmp_path / URDF)
-    steps = [INSTALLED, *steps_of("6. Test your own robot", tmp_path)]
+    steps = steps_of("6. Test your own robot", tmp_path)
     out = run_blocks(steps, tmp_path)
     check(steps, out)
     (proposal,) = re.findall(r"spare_links = .*", "\n".join(out))

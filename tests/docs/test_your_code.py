@@ -21,7 +21,7 @@ from tests.docs.documents import (
     session,
     text_of,
 )
-from tests.docs.shell import INSTALLATION, check, check_session, run_blocks
+from tests.docs.shell import check, check_session, run_blocks
 from tests.module_agent.step.projects import needs_compiler
 
 pytestmark = pytest.mark.slow
@@ -65,7 +65,7 @@ def guide_steps(start_text: str, *, until: str | None) -> list[Block]:
         next(number for number, label in enumerate(labels) if text in label) if text else None
         for text in (start_text, until)
     )
-    return [INSTALLATION, *steps[start:end]]
+    return steps[start:end]
 
 
 def test_the_guide_opens_with_the_documented_output(tmp_path: Path) -> None:
@@ -92,6 +92,7 @@ def test_the_guide_prints_the_documented_output(
 
 
 @needs_node
+@pytest.mark.usefixtures("_in_empty_folder")
 def test_the_agent_in_javascript_moves_the_robot_as_the_same_law_in_python(tmp_path: Path) -> None:
     files = {block.file: block.text for block in blocks(GUIDE) if block.file}
     assert files["agent.js"] == text_of(ROOT / "deploy/examples/agent.js")
@@ -122,7 +123,7 @@ def test_the_agent_in_javascript_holds_an_imported_robot_under_faults(tmp_path: 
     shutil.copy(ROOT / "deploy/examples/agent.js", tmp_path)
     command("import", ROOT / "deploy/examples/small.urdf", "--out", "small.toml", cwd=tmp_path)
     (tmp_path / "a.toml").write_text(IMPORTED)
-    tested = command("test", "a.toml", cwd=tmp_path)
+    tested = command("test", "a.toml", "--workers", "1", cwd=tmp_path)
     assert tested.returncode == 0, tested.stdout + tested.stderr
     assert command("run", "a.toml", "--out", "run", cwd=tmp_path).returncode == 0
     assert " lost" in command("log", "run", "--frames", cwd=tmp_path).stdout
@@ -140,7 +141,7 @@ def test_the_wiring_examples_print_the_documented_results(tmp_path: Path) -> Non
         "".join([*texts, section(CHAPTERS / "reference/networks.md", "Several lines")])
     )
     steps = [step for fence in fences for step in session(Block("console", fence["text"], None))]
-    check([INSTALLATION, *steps], run_blocks([INSTALLATION, *steps], tmp_path))
+    check(steps, run_blocks(steps, tmp_path))
 
 
 @pytest.mark.processes
@@ -151,7 +152,7 @@ def test_firmware_page_changes_the_control_law_and_finds_a_clock_rate(tmp_path: 
         for block in blocks(CHAPTERS / "reference/firmware.md")
         if block.kind == "bash"
     ]
-    out = run_blocks([INSTALLATION, *steps], tmp_path)
+    out = run_blocks(steps, tmp_path)
     source = tmp_path / "my-firmware" / "servo.c"
     assert source.read_bytes() != source.with_suffix(".c.bak").read_bytes()
     summary = json.loads((tmp_path / "stiffer" / "summary.json").read_bytes())
@@ -187,6 +188,7 @@ def test_example_controllers_match_the_built_in_files(tmp_path: Path) -> None:
     assert servos == ["computed_torque:ComputedTorque"] * 3
 
 
+@pytest.mark.usefixtures("_in_empty_folder", "_forked_workers")
 def test_the_average_passes_only_with_the_documented_allow(tmp_path: Path) -> None:
     examples = blocks(CHAPTERS / "reference/custom-code.md")
     code, scenario = (block.text for block in examples if "Average" in block.text)

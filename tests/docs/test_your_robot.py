@@ -17,7 +17,7 @@ from tests.docs.documents import (
     section,
     session,
 )
-from tests.docs.shell import INSTALLATION, check, check_session, run_blocks
+from tests.docs.shell import check, check_session, run_blocks
 
 pytestmark = pytest.mark.slow
 
@@ -27,7 +27,7 @@ GUIDE = CHAPTERS / "your-robot.md"
 @pytest.mark.processes
 def test_choosing_gains_prints_the_documented_advice(tmp_path: Path) -> None:
     text = section(CHAPTERS / "reference/bodies.md", "Choose gains")
-    steps = [INSTALLATION, *(Block(f["kind"], f["text"], None) for f in FENCE.finditer(text))]
+    steps = [Block(f["kind"], f["text"], None) for f in FENCE.finditer(text)]
     check(steps, run_blocks(steps, tmp_path))
 
 
@@ -50,7 +50,6 @@ def examples(page: Path) -> list[str]:
 def test_creating_changing_and_tuning_print_the_documented_output(tmp_path: Path) -> None:
     pytest.importorskip("mujoco")
     steps = [
-        INSTALLATION,
         *session(blocks(GUIDE)[0]),
         *shown("Change a scenario", "Check and tune the gains"),
     ]
