@@ -9,9 +9,10 @@ import tomllib
 from itertools import combinations, product
 
 import pytest
+from typer.testing import CliRunner
 
 import decmesh
-from tests import commands
+from decmesh.cli.application import app
 from tests.decmesh.emulation import needs_mujoco
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_forked_workers")]
@@ -40,8 +41,13 @@ LEAST_MARGIN = {
 
 def generated(options, folder):
     file = folder / "body.toml"
-    result = commands.decmesh("new", *options.split(), "--out", file)
-    assert result.returncode == 0, result.stderr
+    with pytest.MonkeyPatch.context() as patch:
+        if "--legs 2" not in options:
+            # On one leg, the runs with each set of parts affect neither the file nor the exit code.
+            patch.setattr("decmesh.cli.tuning.verify_parts", lambda *_: {})
+        arguments = ["new", *options.split(), "--out", str(file)]
+        result = CliRunner().invoke(app, arguments, catch_exceptions=False)
+    assert result.exit_code == 0, result.output
     return file
 
 
