@@ -9,9 +9,20 @@ from pathlib import Path
 import pytest
 
 from decmesh.launch import rigs
+from decmesh.metrics.judging import durations
+from decmesh.metrics.posture import settling
 from decmesh.scenario.load import load
 from tests.ports import in_rig_folder_only
 from tests.system.rig import Rig
+
+
+@pytest.fixture
+def _short_follow_up(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Give `decmesh.test` one short follow-up, which the paper's healthy robot still passes."""
+    monkeypatch.setattr(durations, "FOLLOW_UP_S", 5.0)
+    monkeypatch.setattr(durations, "TAIL_S", 1.0)
+    monkeypatch.setattr(durations, "DOUBLINGS", 0)
+    monkeypatch.setattr(settling, "QUIET_S", 4.0)
 
 
 @pytest.fixture

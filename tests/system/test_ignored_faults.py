@@ -16,7 +16,7 @@ SOURCE = "from deploy.boards import hip_board as h; h.FaultModel.delays = lambda
 IGNORING = ["{python}", "-c", SOURCE, "{board}"]
 CUT = {"at_s": 0.1, "do": "cut", "link": "knee-hip", "one_way": True, "duration_s": 0.1}
 SHORT = {"run.duration_s": 1, "run.tick_ms": 5, "board.hip.command": IGNORING}
-"""The long tick keeps the 20 s of a follow-up short."""
+"""The long tick keeps a follow-up short."""
 
 
 def test_a_requirement_of_run_is_unconfirmed_and_the_recording_keeps_the_warning(tmp_path):
@@ -29,6 +29,7 @@ def test_a_requirement_of_run_is_unconfirmed_and_the_recording_keeps_the_warning
     assert [each.joint for each in recorded.verdicts if each.kind == "lost-event"] == ["hip"]
 
 
+@pytest.mark.usefixtures("_short_follow_up")
 def test_a_test_is_inconclusive(tmp_path):
     settings = {**SHORT, "event": [CUT], "require": ["fell == 0"]}
     own, requirement = api.test("paper", set=settings, out=tmp_path).checks
@@ -36,6 +37,7 @@ def test_a_test_is_inconclusive(tmp_path):
     assert "knee-hip" in own.message
 
 
+@pytest.mark.usefixtures("_short_follow_up")
 def test_a_loss_that_first_meets_a_frame_in_the_follow_up_is_found(tmp_path):
     loss = {"at_s": 0.99, "do": "faults", "link": "knee-hip", "loss": 0.01}
     (own,) = api.test("paper", set={**SHORT, "event": [loss]}, out=tmp_path).checks

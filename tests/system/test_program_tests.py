@@ -43,6 +43,7 @@ def test_the_built_in_board_as_a_program_gets_the_in_process_result(tmp_path, ev
         assert check.explain is None
 
 
+@pytest.mark.usefixtures("_short_follow_up")
 def test_a_claim_is_inconclusive_and_no_result_is_reused(tmp_path):
     program = tmp_path / "agent.py"
     settings = {**SHORT, "tolerate.loss": "1%", "board.hip.command": ["{python}", str(program)]}

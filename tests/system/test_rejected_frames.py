@@ -36,6 +36,7 @@ def test_a_permanent_rejection_fails_the_test(tmp_path, error):
     assert TEXTS[error] in check.message
 
 
+@pytest.mark.usefixtures("_short_follow_up")
 def test_a_slow_board_passes_after_stray_bytes(tmp_path):
     assert own_check(tmp_path, "stray").status == "pass"
 
