@@ -34,6 +34,8 @@ JOINTS = "ankle", "knee", "hip"
 UNSHARE = "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"
 LOCKSTEP = ("run.pace=0.02",)
 REALTIME = "run.mode=realtime", "realtime.rate_hz=100"
+COARSE_REALTIME = *REALTIME, "run.tick_ms=5"
+"""For a run that lasts as long as its test: the plant computes and records fewer ticks."""
 IMMOVABLE = [f"board.{board}.link.inertia_kg_m2=1e5" for board in range(len(JOINTS))]
 """A body that cannot fall. Realtime runs need it, because a slow host delays the torques."""
 TUNSETIFF, TAP_WITHOUT_HEADER = 0x400454CA, 0x1002

@@ -22,6 +22,7 @@ from protocol.wire.status import BoardStatus, RobotStatus
 from tests.commands import decmesh
 from tests.decmesh.recordings import run
 from tests.forks import popen
+from tests.system.background import start_decmesh
 
 TIMEOUT_S = 120.0
 """Timeout for events that must happen, generous enough for a slow machine."""
@@ -47,15 +48,12 @@ class Rig:
     def start(self, *command: str, name: str = "", stdin: int = subprocess.DEVNULL) -> Process:
         """Start `python -m COMMAND`. Read its output with `output_of`."""
         log = (self.folder / f"{name or command[0]}.{len(self.processes)}.log").open("w")
+        streams = {"stdin": stdin, "stdout": log, "stderr": subprocess.STDOUT, "text": True}
         with log:
-            process = popen(
-                [sys.executable, "-m", *command],
-                stdin=stdin,
-                stdout=log,
-                stderr=subprocess.STDOUT,
-                text=True,
-                start_new_session=True,
-            )
+            if command[0] == "decmesh":
+                process = start_decmesh(*command[1:], **streams, start_new_session=True)
+            else:
+                process = popen([sys.executable, "-m", *command], **streams, start_new_session=True)
         process.log = Path(log.name)  # type: ignore[attr-defined]
         self.processes.append(process)
         return process
@@ -181,10 +179,10 @@ class Launched:
 
     def __init__(self, folder: Path, *options: str) -> None:
         self.folder = folder
-        command = [sys.executable, "-m", "decmesh", "run", "paper", "--out", str(folder), *options]
+        command = ["run", "paper", "--out", str(folder), *options]
         settings = ["--set", "run.duration_s=600", "--set", "unattended.how=braked"]
-        self.launcher = subprocess.Popen(
-            [*command, *settings], stderr=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True
+        self.launcher = start_decmesh(
+            *command, *settings, stderr=subprocess.PIPE, stdout=subprocess.DEVNULL
         )
         self._client: ControlClient | None = None
         try:
@@ -215,7 +213,10 @@ class Launched:
         return next(board for board in self.status().boards if board.joint == joint)
 
     def pid(self, argument: str) -> int:
-        """Return the PID of the child that has `argument` in its command line."""
+        """Return the PID of the child that has `argument` in its command line.
+
+        In lockstep, the test must be marked `interpreters`.
+        """
         return next(pid for pid in children_of(self.launcher.pid) if argument in command_line(pid))
 
     def kill(self) -> None:

@@ -4,7 +4,6 @@ import json
 import os
 import signal
 import subprocess
-import sys
 from collections.abc import Callable
 from pathlib import Path
 
@@ -18,6 +17,7 @@ from tests.commands import decmesh
 from tests.decmesh.reference_runs import run_twin
 from tests.module_agent.custom_parts import SERVO
 from tests.recorded import read_run
+from tests.system.background import start_decmesh
 from tests.system.rig import SLOWLY, TIMEOUT_S, Rig, eventually, is_progress, output_of, status_of
 
 SHORT = "run.duration_s=0.4"
@@ -217,8 +217,7 @@ def test_a_twin_in_which_a_controller_hangs_can_be_stopped(
         tmp_path, "while seen.tick == 300:\n            pass\n        return 0.0"
     )
     run = tmp_path / "run"
-    command = [sys.executable, "-m", "decmesh", "run", file, "--twin", "--out", str(run)]
-    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as process:
+    with start_decmesh("run", file, "--twin", "--out", run, stderr=subprocess.PIPE) as process:
         assert process.stderr is not None
         line = process.stderr.readline()
         assert line.startswith("knee: stuck in tick 300, in my_servo.py:")

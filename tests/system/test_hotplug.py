@@ -103,6 +103,7 @@ def events_tagged(run: Trajectory, tag: str) -> list[tuple[int, Any]]:
     return [(tick, event) for tick, event in run.events if tag_of(event) == tag]
 
 
+@pytest.mark.interpreters
 def test_killed_board_is_named_and_the_run_continues(launch: Callable[..., Launched]) -> None:
     run = launch()
     os.kill(run.pid("knee"), signal.SIGKILL)
@@ -131,6 +132,7 @@ def test_boards_are_unplugged_and_plugged_in_by_command(launch: Callable[..., La
     assert [event for _, event in events_tagged(recorded, "admitted")][-1] == Admission(2, 2)
 
 
+@pytest.mark.interpreters
 def test_a_board_started_by_hand_takes_the_place_of_a_dead_one(
     launch: Callable[..., Launched],
 ) -> None:
@@ -268,6 +270,7 @@ def test_constant_status_queries_do_not_postpone_an_eviction(make_rig: Callable[
     assert "waits for knee" in output_of(plant)
 
 
+@pytest.mark.interpreters
 def test_failed_plug_is_reported_and_the_run_continues(tmp_path: Path) -> None:
     """The scenario file is missing. Both the plug command and the status report the failure."""
     run = Launched(tmp_path / "run", *SLOWLY)
@@ -293,6 +296,7 @@ def test_failed_plug_is_reported_and_the_run_continues(tmp_path: Path) -> None:
         run.kill()
 
 
+@pytest.mark.interpreters
 def test_frozen_board_can_be_unplugged_and_delayed_commands_name_it(
     tmp_path: Path,
 ) -> None:

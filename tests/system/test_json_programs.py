@@ -70,7 +70,7 @@ def test_an_edit_repeats_the_runs_of_a_journal(tmp_path: Path):
     def starts_program(folder: Path) -> bool:
         starts.unlink(missing_ok=True)
         options = "--vary", "board.knee.params.kp=300", "--workers", "1", "--out", folder / "out"
-        result = decmesh("study", folder / "robot.toml", *options, "--json")
+        result = decmesh("study", folder / "robot.toml", *options, "--measure=energy_j", "--json")
         assert result.returncode == ExitCode.OK, result.stderr
         assert (REUSE_NOTE in " ".join(result.stderr.split())) != starts.exists()
         return starts.exists()

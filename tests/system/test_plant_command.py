@@ -124,6 +124,7 @@ def test_the_end_of_input_saves_the_run_and_keeps_the_spool(rig: Rig) -> None:
     assert Path("a/b.raw").read_bytes() == recorded
 
 
+@pytest.mark.interpreters
 def test_a_killed_command_leaves_no_process(rig: Rig) -> None:
     plant, boards = start_plant(rig, "--pace=0.05"), start_boards(rig)
     eventually(lambda: "the run begins" in output_of(plant))

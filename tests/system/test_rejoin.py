@@ -11,7 +11,7 @@ from protocol.process.connections import SILENT_S
 from protocol.process.exit_codes import rejection_code
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.network_soak import soak
-from tests.system.lan import JOINTS, LOCKSTEP, REALTIME, Lan, isolated, unavailable
+from tests.system.lan import COARSE_REALTIME, JOINTS, LOCKSTEP, Lan, isolated, unavailable
 from tests.system.rig import TIMEOUT_S, eventually, output_of
 
 pytestmark = pytest.mark.skipif(unavailable() is not None, reason=str(unavailable()))
@@ -91,7 +91,7 @@ def test_mutual_tls_at_600_ms_round_trip_among_silent_connections(tmp_path):
 
 
 def long_outage(folder):
-    with Lan(Path(folder), *REALTIME).running() as lan:
+    with Lan(Path(folder), *COARSE_REALTIME).running() as lan:
         lan.start_all()
         lan.cable("knee", plugged=False)
         eventually(lambda: "unreachable" in output_of(lan.boards["knee"]))

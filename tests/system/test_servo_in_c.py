@@ -52,7 +52,7 @@ def test_an_imported_robot_passes_with_its_law_and_fails_with_a_flipped_gain(tmp
     assert command("firmware knee --template servo").returncode == ExitCode.OK
     (tmp_path / "knee/robot.toml").write_text(ROBOT)
 
-    assert state_sha256("processes") == state_sha256("twin", "--twin")
+    assert state_sha256("processes") == state_sha256("twin", "--twin", "--no-mcap")
     assert command("replay processes --controllers knee").returncode == ExitCode.OK
     passed = command("test knee/robot.toml")
     assert passed.returncode == ExitCode.OK, passed.stdout
@@ -73,10 +73,9 @@ def test_an_imported_robot_passes_with_its_law_and_fails_with_a_flipped_gain(tmp
 
 
 @pytest.mark.parametrize("options", [[], ["--twin"], ["--rate", "200"]], ids=str)
-def test_the_output_of_a_law_is_recorded(tmp_path, tmp_path_factory, options):
+def test_the_output_of_a_law_is_recorded(tmp_path, options):
     (tmp_path / "law.c").write_text(PRINTING_LAW)
-    environment = os.environ | {CACHE: str(tmp_path_factory.getbasetemp() / "cache")}
     settings = "--duration", "0.2", "--set", "board.knee.controller=law.c:law"
-    decmesh("run", "paper", *settings, *options, "--out", "run", cwd=tmp_path, env=environment)
+    decmesh("run", "paper", *settings, *options, "--out", "run", cwd=tmp_path)
     lines = json.loads(decmesh("log", tmp_path / "run", "--json").stdout)["lines"]
     assert {(line["joint"], line["text"]) for line in lines} == {("knee", "first call")}

@@ -4,7 +4,6 @@ import json
 import signal
 import socket
 import subprocess
-import sys
 from contextlib import contextmanager, suppress
 from threading import Thread
 
@@ -12,6 +11,7 @@ import pytest
 
 from decmesh.live.server import PageServer
 from tests.decmesh.browser import PROGRAM, Browser
+from tests.system.background import start_decmesh
 from tests.system.rig import eventually
 
 NEEDS_BROWSER = pytest.mark.skipif(
@@ -144,8 +144,7 @@ def live_run(browser, scenario, folder, *options, codes=(0,), realtime=False):
     """Start `decmesh run --live`, open its page and pause a lockstep run."""
     clock = ["--realtime"] if realtime else SLOW
     argv = ["run", scenario, "--live", "--out", str(folder), *clock, *options]
-    command = [sys.executable, "-m", "decmesh", *argv]
-    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as launcher:
+    with start_decmesh(*argv, stderr=subprocess.PIPE) as launcher:
         try:
             with open_page(browser, launcher.stderr.readline().strip()) as page:
                 if not realtime:

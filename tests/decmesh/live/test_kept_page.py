@@ -4,7 +4,6 @@ import os
 import shlex
 import signal
 import subprocess
-import sys
 from contextlib import contextmanager
 from types import SimpleNamespace
 
@@ -17,6 +16,7 @@ from decmesh.recording.files import MCAP
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.decmesh.live.pages import NEEDS_BROWSER, Page
+from tests.system.background import start_decmesh
 from tests.system.rig import eventually, has_ticks
 
 UNUSED_PID = 2**31 - 1
@@ -53,8 +53,7 @@ def test_conflicting_arguments_are_named(other):
 
 @contextmanager
 def started(*arguments):
-    command = [sys.executable, "-m", "decmesh", *arguments]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+    with start_decmesh(*arguments, stdout=subprocess.PIPE) as process:
         try:
             yield process
         finally:
