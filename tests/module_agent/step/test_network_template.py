@@ -12,7 +12,6 @@ import pytest
 from typer.testing import CliRunner
 
 from decmesh.cli.application import app
-from decmesh.metrics.judging import durations
 from decmesh.metrics.network.bus import bus_summary
 from decmesh.recording.epochs import epochs
 from decmesh.recording.reading import collect
@@ -64,9 +63,7 @@ def deviation_deg(run, other):
 
 @pytest.mark.parametrize("legs", LEGS)
 @pytest.mark.usefixtures("_in_empty_folder")
-def test_it_passes_on_classical_can(folders, legs, tmp_path, monkeypatch):
-    if legs == 2:  # A small sway lasts up to the last stage, so judge it after 40 s, not 320 s.
-        monkeypatch.setattr(durations, "DOUBLINGS", 1)
+def test_it_passes_on_classical_can(folders, legs, tmp_path):
     scenario = load(str(folders[legs] / "robot.toml"))
     assert (scenario.bus.kind, scenario.bus.bit_rate) == ("can", 1_000_000)
     assert scenario.bus.scope == ("robot", "limb")[legs - 1]
