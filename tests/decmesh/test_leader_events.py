@@ -52,6 +52,7 @@ def lost_lines(run):
     return [each.message for each in RunAnalysis(run).verdicts if each.kind == "lost-event"]
 
 
+@pytest.mark.quick_cases(0, 4, 7, 11, 14)
 @pytest.mark.parametrize("seed", range(15))
 def test_the_motion_equals_that_with_the_named_joint(seed):
     """Pushes in the event's first and last tick check its place in the queue."""

@@ -87,6 +87,7 @@ def test_documented_commands_parse(path: Path) -> None:
             command.make_context(line, argv, **root.context_settings)
 
 
+@pytest.mark.slow
 def test_documented_settings_are_valid(tmp_path: Path) -> None:
     settings = {
         setting

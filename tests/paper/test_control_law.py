@@ -257,12 +257,14 @@ link = {{ name = "l_{joint}", mass_kg = {mass}, length_m = {length}, com_m = {co
     return load(str(path))
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("elections", [False, True])
 def test_five_boards_match_the_central_controller(tmp_path: Path, *, elections: bool) -> None:
     """The firmware is not specific to three segments, and a delay may equal its hops."""
     assert_same_controller(five_segments(tmp_path, elections=elections))
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("elections", [False, True])
 def test_gains_derived_from_body_data_match_the_central_controller(
     tmp_path: Path, *, elections: bool

@@ -28,6 +28,7 @@ class AccurateBody(Body):
         self.angles_rad, self.rates_rad_s = end[:size], end[size:]
 
 
+@pytest.mark.quick_cases(0)
 @pytest.mark.slow
 @pytest.mark.parametrize("elections", ["true", "false"])
 def test_fixed_step_matches_an_adaptive_integrator(elections: str) -> None:

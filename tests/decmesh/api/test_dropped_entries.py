@@ -38,6 +38,7 @@ def test_a_restored_entry_gets_no_note(caplog):
     assert caplog.text.count(DROPPED) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("_forked_workers")
 def test_a_varied_list_gets_one_note(caplog):
     decmesh.study("base.toml", {"event": [[OTHER_CUT], [OTHER_CUT | {"at_s": 0.02}]]}, workers=1)

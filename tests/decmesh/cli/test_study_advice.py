@@ -3,9 +3,12 @@
 import re
 from pathlib import Path
 
+import pytest
+
 from tests.commands import decmesh
 
 
+@pytest.mark.slow
 def test_the_recommended_gate_accepts_elections_that_fail_under_loss(tmp_path: Path) -> None:
     study = (
         "study",

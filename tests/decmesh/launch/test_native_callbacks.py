@@ -148,6 +148,7 @@ def failing(folder: Path, part: str, kind: str) -> Path:
     return path
 
 
+@pytest.mark.quick_cases(0)
 @pytest.mark.parametrize("part", ["servo", "rule"])
 def test_an_interrupted_robot_keeps_the_ticks_before_the_interruption(
     part: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -186,6 +187,7 @@ def test_a_hang_within_a_block_is_located_and_can_be_stopped(
     assert output.splitlines()[-1].split()[0] == str(tick)
 
 
+@pytest.mark.slow
 def test_a_failed_board_is_freed(tmp_path: Path) -> None:
     twin = Twin(load(str(failing(tmp_path, "servo", "raise"))), build_board)
     loop = NativeLoop(twin)

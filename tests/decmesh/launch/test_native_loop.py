@@ -188,6 +188,7 @@ def test_the_trajectory_of_two_legs_equals_that_of_the_records(seed: int) -> Non
     assert_same(simulated(scenario), trajectory(scenario, *run_twin(scenario)))
 
 
+@pytest.mark.quick_cases(0, 1, 2, 3)
 @pytest.mark.parametrize("seed", [1000 + seed for seed in SEEDS[::2]])
 def test_the_trajectory_equals_that_of_the_records(
     seed: int, monkeypatch: pytest.MonkeyPatch
@@ -197,6 +198,7 @@ def test_the_trajectory_equals_that_of_the_records(
     assert_same(simulated(scenario), trajectory(scenario, *run_twin(scenario)))
 
 
+@pytest.mark.quick_cases(0, 3)
 @pytest.mark.parametrize("variable", [LOOP_VARIABLE, BACKEND_VARIABLE])
 @pytest.mark.parametrize("name", ["hardware", "survivor", "tilt-and-push"])
 def test_python_gives_the_same_trajectory(

@@ -28,6 +28,7 @@ def polled(received, every, cut=()):
     return {tick: loss.update(status(tick), status(tick - every))[0] for tick in ticks}
 
 
+@pytest.mark.quick_cases(1, 2)
 @pytest.mark.parametrize("every", [1, 33, 400])
 def test_steady_loss_is_steady_at_any_pace(every):
     for tick, percent in polled(np.random.default_rng(1).random(600) > 0.2, every).items():

@@ -213,6 +213,7 @@ def reference_epochs(run: Trajectory) -> list[Row]:
     return rows
 
 
+@pytest.mark.quick_cases(*range(0, 80, 3))
 @pytest.mark.parametrize("seed", range(20))
 @pytest.mark.parametrize(
     "settings",

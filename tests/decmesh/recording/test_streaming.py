@@ -144,6 +144,7 @@ def test_a_failed_export_leaves_no_file(ending, tmp_path):
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.slow
 def test_enlarged_chunks_keep_the_messages_of_each_topic_in_order(tmp_path, monkeypatch):
     shrink(monkeypatch)
     recorded, lengths, files = RUNS["storm"](), [], []

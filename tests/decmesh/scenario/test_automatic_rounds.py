@@ -12,6 +12,7 @@ AUTO = "election.rounds=auto"
 WIRELESS = "election.medium=wireless"
 
 
+@pytest.mark.quick_cases(0, 1, 2, 5, 6)
 @pytest.mark.parametrize(
     ("name", "settings"),
     [

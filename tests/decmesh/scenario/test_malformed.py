@@ -55,6 +55,7 @@ def test_a_malformed_file_is_rejected_quickly(tmp_path: Path, text: str, line: s
     assert time.process_time() - started_s < quick_cpu_s_max()
 
 
+@pytest.mark.slow
 def test_the_number_of_reported_errors_is_limited(tmp_path: Path) -> None:
     path = tmp_path / "evil.toml"
     unknown_keys = "".join(f"key_{number} = 1\n" for number in range(200))

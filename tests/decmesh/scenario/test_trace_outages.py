@@ -230,6 +230,7 @@ def test_the_advice_for_a_long_trace_covers_its_worst_part(outage_s: int) -> Non
     assert list(event_warnings(traced(text, "link.trace_start_s=50")))
 
 
+@pytest.mark.quick_cases(0)
 @pytest.mark.parametrize("slow_from_s", [40, 110])
 def test_a_short_outage_does_not_hide_a_worse_stretch(slow_from_s: int) -> None:
     def cell(row: int) -> str:
@@ -244,6 +245,7 @@ def test_a_short_outage_does_not_hide_a_worse_stretch(slow_from_s: int) -> None:
     assert [end[0] - tick for (tick, delay_ticks, _), end in steps if delay_ticks == 30] == [8000]
 
 
+@pytest.mark.quick_cases(0, 11, 22, 33, 44, 55, 66)
 @pytest.mark.parametrize("first", range(0, 256, 15))
 @pytest.mark.parametrize("lost", [1, 200, 255, 300])
 def test_an_outage_is_found_wherever_a_counter_of_eight_bits_wraps(first: int, lost: int) -> None:

@@ -81,6 +81,7 @@ def boundary(name, overrides, link, key, values):
     return stable
 
 
+@pytest.mark.quick_cases(0, 1)
 @pytest.mark.parametrize(
     ("name", "overrides", "link", "key", "values"),
     [
@@ -166,6 +167,7 @@ def test_a_fail_operational_robot_gets_other_gains():
     assert [fixed.stable, *(cut.stable for cut in fixed.cuts)] == [True] * 3
 
 
+@pytest.mark.slow
 def test_cuts_are_analysed_with_each_module():
     result = EditableScenario("add-module").check()
     assert [cut.stable for cut in result.cuts] == [True, True]

@@ -128,6 +128,7 @@ def test_model_with_too_many_states_is_not_analysed() -> None:
     assert "1,000" in line
 
 
+@pytest.mark.slow
 def test_ill_conditioned_model_is_not_analysed() -> None:
     """A scenario file cannot contain such values, but a `Scenario` object can."""
     scenario = load("paper")

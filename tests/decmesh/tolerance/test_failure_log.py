@@ -42,6 +42,7 @@ def subject_of(*settings: str) -> Subject:
     return Subject(read_scenario("paper")._replace(tree=tree), 0.3)
 
 
+@pytest.mark.quick_cases(0, 3, 6, 9)
 @pytest.mark.parametrize(("claim", "narrower"), NARROWER.items())
 def test_a_stored_fault_gives_the_same_run_only_within_its_claim(
     claim: str, narrower: str, tmp_path: Path
@@ -96,6 +97,7 @@ def test_a_scenario_skips_the_failures_of_the_others_in_its_test(tmp_path: Path)
     assert [each.origin for each in folder.earlier_failures()] == ["a-", "renamed-"]
 
 
+@pytest.mark.slow
 def test_a_claim_stays_refuted_while_its_fault_fails(tmp_path: Path) -> None:
     file, out = tmp_path / "robot.toml", tmp_path / "out"
 

@@ -68,6 +68,7 @@ def project(tmp_path, monkeypatch):
         del sys.modules[name]
 
 
+@pytest.mark.quick_cases(0, 5, 10, 15)
 @pytest.mark.parametrize("form", IMPORTS)
 @pytest.mark.parametrize("call", [operator.call, call_boards])
 def test_each_board_counts_only_its_own_calls(project, form, call):

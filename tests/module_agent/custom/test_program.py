@@ -176,6 +176,7 @@ def assert_one_line(fault, config, text):
     assert running_in(config.controller.folder) == []
 
 
+@pytest.mark.quick_cases(0, 4, 8, 12, 16, 20, 24)
 @pytest.mark.parametrize(("message", "failure", "text"), FAILURES, ids=lambda text: text[:25])
 def test_a_failure_is_one_line_and_ends_the_process(config, message, failure, text):
     assert_one_line(fault_of(config, message, failure), config, text)

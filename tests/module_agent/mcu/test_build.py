@@ -56,6 +56,7 @@ def test_a_missing_toolchain_is_named(monkeypatch, tmp_path):
         cached_firmware("cortex-m7")
 
 
+@pytest.mark.slow
 def test_an_unwritable_cache_is_named(monkeypatch):
     monkeypatch.setenv(CACHE, __file__)
     with pytest.raises(McuError, match=CACHE):

@@ -33,6 +33,7 @@ def agree(actual: list[float], expected: list[float]) -> bool:
     return all(abs(a - b) <= TOLERANCE * scale for a, b in zip(actual, expected, strict=True))
 
 
+@pytest.mark.quick_cases(0, 11, 22, 33, 44)
 @pytest.mark.parametrize("size", range(1, 51))
 def test_tree_agrees_with_chain(size: int) -> None:
     dense, tree = pair(size)
@@ -46,6 +47,7 @@ def test_tree_agrees_with_chain(size: int) -> None:
         assert agree(tree.impulses_nms(angles, rates), dense.impulses_nms(angles, rates))
 
 
+@pytest.mark.quick_cases(0, 11, 22, 33, 44)
 @pytest.mark.parametrize("size", range(1, 51))
 def test_tree_agrees_with_chain_under_brakes(size: int) -> None:
     """Braked joints also have exactly zero rate and acceleration."""

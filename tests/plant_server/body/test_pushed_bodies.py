@@ -16,6 +16,7 @@ from tests.plant_server.body.bodies import (
 )
 
 
+@pytest.mark.quick_cases(0, 5, 10)
 @pytest.mark.parametrize("segment", range(3))
 @pytest.mark.parametrize("braked", [(), (1,), (0,), (0, 2)])
 def test_energy_gain_equals_the_work_of_a_push(segment: int, braked: tuple[int, ...]) -> None:

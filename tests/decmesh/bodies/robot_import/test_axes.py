@@ -44,6 +44,7 @@ def test_both_formats_give_ankle_knee_and_hip():
     assert_same(mjcf(), urdf())
 
 
+@pytest.mark.quick_cases(0, 13, 26, 39)
 @pytest.mark.parametrize("seed", range(40))
 def test_import_is_independent_of_root_pose_and_part_order(seed):
     rng = np.random.default_rng(seed)
@@ -51,6 +52,7 @@ def test_import_is_independent_of_root_pose_and_part_order(seed):
     assert_same(mjcf(rotation, rng.normal(size=3) * 10.0 ** rng.integers(-3, 2), rng), mjcf())
 
 
+@pytest.mark.quick_cases(0, 7, 14, 21)
 @pytest.mark.parametrize("seed", range(len(RIGHT_ANGLES)))
 def test_import_is_independent_of_axis_convention_and_heading(seed):
     rng = np.random.default_rng(seed)

@@ -158,6 +158,7 @@ def test_an_invalid_mass_is_rejected(mass):
         read(edited(urdf(), 'value="20.0"', f'value="{mass}"'))
 
 
+@pytest.mark.quick_cases(0, 3)
 @pytest.mark.parametrize(
     ("after", "second", "is_warning"),
     [
@@ -239,6 +240,7 @@ def test_a_negative_effort_is_invalid_unless_it_means_no_limit(effort, is_invali
     assert bool(re.search(r"effort is invalid.*ankle_a \(-70", warnings)) == is_invalid
 
 
+@pytest.mark.quick_cases(0)
 @pytest.mark.parametrize("active", ["true", "false"])
 def test_only_an_active_equality_changes_the_mechanism(active):
     coupling = f'<equality><joint joint1="knee_a" joint2="hip_a" active="{active}"/></equality>'

@@ -66,6 +66,7 @@ def test_a_mujoco_file_has_the_mesh_that_mujoco_opens(scene, options, address, p
     assert sizes_m(text, folder) == {0.1}
 
 
+@pytest.mark.quick_cases(0, 5)
 @pytest.mark.parametrize(
     ("options", "address", "place"),
     [

@@ -87,6 +87,7 @@ def random_actuator(rng, kind):
     return f'<{kind.format(**ranges)} {place} group="{rng.choice([0, 0, 0, 1, 2])}"/>'
 
 
+@pytest.mark.quick_cases(0, 3, 6, 9, 12, 15, 18, 21)
 @pytest.mark.parametrize("kind", KINDS, ids=lambda kind: kind.split()[0])
 def test_the_limit_is_the_torque_that_mujoco_applies(kind):
     rng = Random(kind)

@@ -23,6 +23,7 @@ def body(robot):
     return repr((robot.bodies, robot.joints))
 
 
+@pytest.mark.quick_cases(0, 5, 10)
 @pytest.mark.parametrize(
     ("sections", "name"),
     [

@@ -150,6 +150,7 @@ def test_one_leg_of_the_file_is_the_planar_import():
     assert any("--legs 2" in note for note in one.notes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", [bipeds.mjcf, bipeds.urdf])
 def test_the_body_does_not_depend_on_the_files_format_or_axes(source):
     text = convert_two_legs(
@@ -185,6 +186,7 @@ def test_a_weaker_motor_stays_in_its_leg():
     assert (boards[1].servo.torque_limit_nm, boards[4].servo.torque_limit_nm) == (40, 100)
 
 
+@pytest.mark.quick_cases(0)
 @pytest.mark.parametrize(
     ("replacements", "words"),
     [

@@ -68,6 +68,7 @@ def coverage(faults):
     )
 
 
+@pytest.mark.quick_cases(0)
 @pytest.mark.parametrize("same_end", [False, True])
 def test_merged_faults_cover_exactly_the_intervals(same_end):
     healthy, shortened = run(*CHAIN), 0

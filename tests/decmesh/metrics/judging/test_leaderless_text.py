@@ -40,6 +40,7 @@ def verdict_of(name, keys):
     return outcome_view(RunAnalysis(run, follow_up=FollowUpPolicy.BUILT_IN)).verdict
 
 
+@pytest.mark.quick_cases(0)
 @pytest.mark.parametrize("allow", [[], ["--allow", "failed-elections"]])
 def test_run_and_explain_name_the_stretch_of_the_follow_up(tmp_path, allow):
     file, out = robot_file(tmp_path, DEAF_HIP), tmp_path / "run"
@@ -50,6 +51,7 @@ def test_run_and_explain_name_the_stretch_of_the_follow_up(tmp_path, allow):
         assert ("leader_max_ms" in result.stderr) == (not allow)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("allow", ["", ALLOWED])
 def test_the_run_line_of_a_test_names_it(tmp_path, allow):
     result = checked(tmp_path, DEAF_HIP + allow)
@@ -58,6 +60,7 @@ def test_the_run_line_of_a_test_names_it(tmp_path, allow):
     assert ("leader_max_ms" in " ".join(result.notes)) == (not allow)
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("allow", [(), "failed-elections"])
 def test_a_claim_counts_its_runs(tmp_path, allow):
     file = robot_file(tmp_path, 'run.tick_ms = 5\nboard."*".initial_deg = 0.5\n')
@@ -88,6 +91,7 @@ def test_the_note_suggests_no_requirement_that_is_set(side, requirement, is_advi
     assert (ADVICE in note) == is_advised
 
 
+@pytest.mark.slow
 def test_a_result_names_it(tmp_path):
     assert NO_LEADER in repr(decmesh.run(robot_file(tmp_path, DEAF_HIP)))
 
@@ -98,6 +102,7 @@ def test_a_stretch_that_ends_in_the_follow_up_has_its_end():
     assert verdict == "PASS: the robot stood, but had several leaders from 0.6 s to 5.602 s"
 
 
+@pytest.mark.slow
 def test_the_leg_is_named():
     links = "left_ankle-left_knee", "left_knee-left_hip"
     cuts = [{"at_s": 0.05, "do": "cut", "link": link} for link in links]
@@ -114,6 +119,7 @@ def test_other_statuses_name_it_too():
     assert text == "INCONCLUSIVE: open; the robot had no single leader from 1.6 s on"
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize(
     ("events", "is_lost"),
     [

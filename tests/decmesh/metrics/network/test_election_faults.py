@@ -51,6 +51,7 @@ def test_a_missing_relay_is_named_but_not_a_missing_leaf():
     assert "hip" not in hip
 
 
+@pytest.mark.quick_cases(0)
 @pytest.mark.parametrize(
     ("scenario", "setting"),
     [

@@ -50,6 +50,7 @@ def test_only_the_same_class_file_and_parameters_skip_the_check():
     assert "torque_nm" in check()
 
 
+@pytest.mark.slow
 def test_an_edit_of_an_imported_module_counts_even_with_its_old_time():
     before = GAINS_FILE.stat()
     GAINS_FILE.write_text("KP = 0")
@@ -58,11 +59,13 @@ def test_an_edit_of_an_imported_module_counts_even_with_its_old_time():
     assert "ZeroDivisionError" in check()
 
 
+@pytest.mark.slow
 def test_a_new_file_that_hides_an_imported_module_counts():
     (LAW_FILE.parent / GAINS_FILE).write_text("KP = 0")
     assert "ZeroDivisionError" in check()
 
 
+@pytest.mark.slow
 def test_an_assigned_value_counts(tmp_path, monkeypatch):
     monkeypatch.syspath_prepend(tmp_path)
     import_module("checked_gains").KP = 0

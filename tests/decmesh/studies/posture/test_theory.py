@@ -50,6 +50,7 @@ def response(peak_to_peak_deg: float) -> FrequencyResponse:
     return frequency_response(SCALE * delayed, sway, cycle_s=20.0, cycles=CYCLES)
 
 
+@pytest.mark.quick_cases(0)
 @pytest.mark.parametrize("peak_to_peak_deg", GAINS)
 def test_gains_are_the_published_ones_within_1_percent(peak_to_peak_deg: float) -> None:
     error = np.abs(response(peak_to_peak_deg).gain - GAINS[peak_to_peak_deg])

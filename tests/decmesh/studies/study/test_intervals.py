@@ -22,6 +22,7 @@ def test_it_covers_the_mean_of_normal_values(seeds):
     assert coverage("energy_j", samples, 10.0) == pytest.approx(0.95, abs=0.021)  # 3 sigma
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("seeds", "documented"), [(5, 0.88), (20, 0.92)])
 def test_skewed_values_have_the_coverage_in_the_manual(seeds, documented):
     samples = np.random.default_rng(seeds).exponential(1.0, (SAMPLES, seeds))

@@ -67,6 +67,7 @@ def test_each_leg_has_a_grounded_board_with_the_same_parameters() -> None:
         assert (holder.neighbours, holder.election, holder.has_imu) == ((), None, False)
 
 
+@pytest.mark.quick_cases(0)
 @pytest.mark.parametrize("encoding", ["full", "compact"])
 def test_the_ankle_link_carries_torque_and_health_but_no_vote(encoding) -> None:
     robot = scenario([LEFT_CUT], 0.15, f"run.link_frame={encoding}", source="biped")

@@ -110,6 +110,7 @@ class Line:
             self._in_flight.append((arrives, other, board, node.election.gossip))
 
 
+@pytest.mark.quick_cases(0, 9, 18, 27, 36, 45, 54, 63, 72)
 @pytest.mark.parametrize("rates", [(2, 2, 2), (1, 2, 1), (2, 1, 2), (1, 1, 2)])
 @pytest.mark.parametrize("seed", range(20))
 def test_exactly_one_is_elected_for_any_phases(rates: tuple[int, ...], seed: int) -> None:

@@ -36,6 +36,7 @@ SENDER_FIRST = [
 ]
 
 
+@pytest.mark.quick_cases(0, 5, 10, 15)
 @pytest.mark.parametrize("save", RECEIVER_FIRST + SENDER_FIRST)
 def test_random_graphs_survive_a_round_trip(tmp_path, save):
     for seed in range(20):
