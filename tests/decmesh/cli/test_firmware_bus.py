@@ -3,8 +3,11 @@
 import tomllib
 
 import pytest
+from msgspec.structs import replace
 
+from decmesh.cli.firmware_bus import _sent_frames
 from decmesh.cli.firmware_template import choose_template
+from decmesh.scenario.load import load
 
 CABLES = 'bus.per = "cable"'
 
@@ -30,3 +33,23 @@ def test_an_overload_is_cured_or_reported(modules, keys, per, note, tmp_path, ca
     printed = capsys.readouterr().err
     assert note in printed
     assert ("overload" in printed) == bool(note)
+
+
+@pytest.mark.parametrize(
+    ("modules", "bus", "params", "copies"),
+    [
+        (3, {}, {}, 1),
+        (3, {}, {"forward": 0}, 0),
+        (3, {"broadcast": True}, {}, 2),
+        (4, {}, {}, 0),
+        (4, {}, {"forward": 1}, 3),
+        (4, {"kind": "can-fd"}, {}, 3),
+    ],
+)
+def test_forwarded_copies_count_as_load(modules, bus, params, copies):
+    """Boards above a posture's origin forward it. Only a broadcast passes its addressee."""
+    scenario = load("chain", [f"body.modules={modules}", "bus.kind=can", "socket=[]"])
+    boards = tuple(replace(board, params=tuple(params.items())) for board in scenario.boards)
+    frames = list(_sent_frames(replace(scenario, boards=boards), replace(scenario.bus, **bus)))
+    votes, postures = modules, modules - 1
+    assert len(frames) == votes + postures + copies

@@ -121,3 +121,29 @@ def test_a_board_that_ignores_the_stop_is_killed(monkeypatch):
 def test_options_for_a_single_run_are_rejected(flag, options):
     with pytest.raises(typer.BadParameter, match=f"omit {flag}$"):
         programs.board(keep_running=True, **options)
+
+
+def test_a_reply_on_the_port_of_a_plant_that_has_gone_is_ignored(register, monkeypatch):
+    entry = register(2000)
+    monkeypatch.setattr(kept_board, "robot_status", lambda _entry: status())
+    assert kept_board._status(entry) == status()
+    (rigs.folder() / "2000.json").unlink()
+    assert kept_board._status(entry) is None
+
+
+def test_a_board_is_stopped_when_its_plant_has_gone(register):
+    entry = register(2000)
+    (rigs.folder() / "2000.json").unlink()
+    assert kept_board._run_board(["/bin/sleep", "20"], entry) == -signal.SIGTERM
+
+
+def test_a_board_gets_the_port_of_its_plant_and_the_users_options(register, monkeypatch):
+    def serve(_joint, _entry, command):
+        assert command[-4:] == ["board", "knee", "--rig=2000", "--module=head"]
+        raise InterruptedError
+
+    register(2000)
+    monkeypatch.setattr(kept_board, "robot_status", lambda _entry: status())
+    monkeypatch.setattr(kept_board, "_serve", serve)
+    with pytest.raises(InterruptedError):
+        kept_board.keep_board_running("knee", None, ["--module=head"])

@@ -114,3 +114,9 @@ def test_a_file_of_another_user_is_not_reported_as_invalid(tmp_path, monkeypatch
         patch.setattr(os, "access", lambda *_: False)
         with pytest.raises(LiveError, match="run the command as its owner"):
             addressed_rig(str(tmp_path))
+
+
+def test_only_the_boards_restart(tmp_path):
+    units = deploy(with_named_hosts(load("paper")), tmp_path / "robot").glob("*/*.service")
+    restarted = {unit.parent.name for unit in units if "\nRestart=always\n" in unit.read_text()}
+    assert restarted == {"ankle", "knee", "hip"}

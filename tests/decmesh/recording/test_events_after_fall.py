@@ -9,11 +9,12 @@ import pytest
 import decmesh
 from decmesh.recording.as_scenario import PRINTED_OMISSIONS_MAX, saved_scenario
 from decmesh.recording.continuation import continuation, unreached_events
+from decmesh.recording.executed_events import matched_events
 from decmesh.recording.reading import read_recording
 from decmesh.recording.recorded_events import recorded_tables
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
-from protocol.robot.events import Plug
+from protocol.robot.events import Plug, Unplug
 from tests import commands
 
 OUTAGE = {"at_s": 0.01, "do": "unplug", "joint": "knee", "duration_s": 1.5}
@@ -113,6 +114,7 @@ def test_the_events_after_a_stop_are_named(settings, tmp_path):
     saved = saved_scenario(robot.result().save(tmp_path / "run"))
     assert "1.7 s" in saved.notes[0]
     assert "1.8 s" in saved.notes[1]
+    assert "raise run.duration_s" in saved.notes[1]
     assert len(saved.notes) == PRINTED_OMISSIONS_MAX + 1
     assert saved.text.count("omits") == 8
 
@@ -125,3 +127,13 @@ def test_save_names_an_unreached_event_on_the_leader_and_succeeds(tmp_path):
     assert done.returncode == 0
     assert "1.7 s" in line
     assert "leader" in line
+
+
+@pytest.mark.parametrize(
+    ("tick", "board", "is_match"), [(10, 1, True), (9, 1, False), (10, 2, False)]
+)
+def test_a_command_matches_only_a_due_event_of_its_board(tick, board, is_match):
+    scenario = load("paper", ['event=[{at_s=0.01, do="unplug", joint="knee"}]'])
+    (event,) = scenario.events
+    expected = ({0: event}, []) if is_match else ({}, [event])
+    assert matched_events(scenario, [(tick, Unplug(board))]) == expected

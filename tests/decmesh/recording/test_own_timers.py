@@ -11,6 +11,7 @@ from decmesh.metrics.network.election_columns import election_columns
 from decmesh.metrics.network.latency import decisions_ns
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.epochs import epochs
+from decmesh.recording.own_timers import epoch_starts
 from tests.decmesh import recordings
 
 ROUNDS, NEIGHBOURS = 6, (1, 2, 1)
@@ -110,3 +111,17 @@ def test_the_wall_time_of_a_decision_ends_at_the_boards_own_latch():
     times_ns = recording.decided_ns if recording.clocks_shared else recording.answered_ns
     expected_ns = times_ns[[106, 107, 108], [0, 1, 2]] - recording.opened_ns[100]
     assert decisions_ns(recording, recording.epochs)[1].tolist() == expected_ns.tolist()
+
+
+@pytest.mark.parametrize(
+    ("first", "openings", "starts"),
+    [
+        (0, [2, 103, 204, 305], [2, 103, 204, 305]),
+        (120, [200, 300], [200, 300]),
+        (0, [100, 301], [0, 100, 200, 301]),
+    ],
+    ids=["slow timers", "time range", "outages"],
+)
+def test_only_a_period_without_an_election_is_a_missed_epoch(first, openings, starts):
+    run = run_of(*LATE).rows(slice(first, 350))
+    assert epoch_starts(run, np.array(openings)).tolist() == starts

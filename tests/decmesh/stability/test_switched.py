@@ -10,7 +10,7 @@ from msgspec import structs
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.stability.closed_loop import ClosedLoop
-from decmesh.stability.election_network import deliveries
+from decmesh.stability.election_network import Deliveries, deliveries
 from decmesh.stability.switched import switched_stability
 from decmesh.stability.switched_loop import SwitchedLoop
 from tests.decmesh.stability.random_bodies import long_run, random_body
@@ -87,3 +87,21 @@ def test_the_verdict_is_deterministic_and_ignores_the_initial_posture():
     boards = tuple(structs.replace(board, initial_rad=0.0) for board in scenario.boards)
     upright = structs.replace(scenario, boards=boards)
     assert switched_stability(scenario) == switched_stability(upright)
+
+
+def first_winners(reached):
+    """Return the sets of winners of one election among equal urgencies, over sampled epochs."""
+    system = SwitchedLoop(ClosedLoop(load("paper")))
+    states = np.zeros((20, system.size))
+    states[:, -1] = 1.0  # A servo's previous error is no part of an urgency.
+    network = Deliveries(np.array(reached, bool), np.ones((len(reached), 3), bool))
+    _, enabled = next(system.epochs(states, network))
+    return {tuple(np.flatnonzero(row)) for row in enabled}
+
+
+def test_a_tie_goes_to_the_highest_board():
+    assert first_winners([np.ones((3, 3))]) == {(2,)}
+
+
+def test_a_network_that_fails_in_some_epochs_gives_both_outcomes():
+    assert first_winners([np.ones((3, 3)), np.eye(3)]) == {(2,), (0, 1, 2)}

@@ -36,3 +36,13 @@ def test_numpy_values_become_plain_floats():
     vote = valid_vote(GOOD._replace(payload=np.array([-1, 2]), estimate=np.float32(-0.5)), 3)
     assert vote == GOOD._replace(payload=(-1.0, 2.0), estimate=-0.5)
     assert {type(value) for value in (*vote.payload, vote.estimate)} == {float}
+
+
+@pytest.mark.parametrize(
+    ("urgency", "board"), [(0.5, 3), (0.5, -1), (0.5, 1.5), (inf, 1), (nan, 1)]
+)
+def test_a_candidate_is_rejected_like_a_plain_pair(urgency, board):
+    """Only a `Candidate` takes the fast path."""
+    for best in (urgency, board), Candidate(urgency, board):
+        with pytest.raises(ValueError, match="urgency" if board == 1 else "board"):
+            valid_vote(GOOD._replace(best=best), 3)

@@ -101,3 +101,21 @@ def test_drift_beyond_the_follow_up_fails_only_a_test_and_can_be_allowed():
     assert run.status == "pass"
     assert [each.kind for each in tested.counted(tested.test_gate(()))] == ["failed-elections"]
     assert not tested.counted(tested.test_gate(["failed-elections"]))
+
+
+def test_the_forecast_gives_the_openings_of_skewed_timers():
+    run = analysis(*DRIFT).trajectory
+    openings = (run.epoch == 5).argmax(axis=0)
+    assert TimerForecast(run.scenario).opening_ticks(5) == pytest.approx(openings, abs=1.1)
+
+
+def test_timers_are_not_blamed_for_a_board_that_left_before_its_opening():
+    unplug = 'event=[{at_s=0.101, do="unplug", joint="knee"}]'
+    run = analysis(unplug, "board.knee.clock.offset_ms=3", "run.duration_s=0.15")
+    assert "knee unplugged" in run.election_failures.text
+    assert not run.has_unprovoked_election_failures
+
+
+def test_an_offset_must_fit_into_one_phase_of_a_quorum():
+    run = analysis("election.protocol=quorum", "election.rounds=8", "board.knee.clock.offset_ms=6")
+    assert "too far apart" in run.election_failures.text

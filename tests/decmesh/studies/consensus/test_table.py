@@ -127,3 +127,14 @@ def test_thirteen_columns_are_appended_and_the_reference_lists_all():
     listed = {name.replace("*", each) for name in names for each in Quantiles._fields}
     listed |= {f"{n}_rate_{end}" for n in names & set(Rates._fields) for end in ("low", "high")}
     assert not set(record) - listed
+
+
+def test_the_bound_of_the_mean_is_rounded_down():
+    found = row_of([1, 3, None], [None] * 3)
+    assert found.bounds.rounds_mean == pytest.approx(8 / 3)
+    assert cells(consensus_table([found], 200))["mean rounds"] == [">2.6"]
+
+
+def test_the_printed_rounds_do_not_shorten_a_row_that_agreed():
+    (note,) = lower_bound_notes([row(boards=6, rounds=1), row(rounds=40)])
+    assert int(note.split("--rounds")[1]) >= 40
