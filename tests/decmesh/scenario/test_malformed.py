@@ -67,6 +67,13 @@ def test_the_number_of_reported_errors_is_limited(tmp_path: Path) -> None:
     assert "more errors" in last
 
 
+def test_the_errors_beyond_the_limit_are_counted(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("decmesh.scenario.load.ERRORS_MAX", 2)
+    with pytest.raises(ScenarioError, match="and 3 more errors") as caught:
+        load("paper", [f"run.key_{number}=1" for number in range(5)])
+    assert len(str(caught.value).splitlines()) == 3
+
+
 def in_file(path: Path) -> list[str]:
     path.write_text(BOARD.format(joint="\\u001b]0;owned\\u0007"), encoding="utf-8")
     return [str(path)]

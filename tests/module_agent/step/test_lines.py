@@ -93,7 +93,6 @@ def test_a_broadcast_reaches_exactly_the_boards_of_the_senders_lines():
         assert sorted(frame.identifier for frame in inputs.frames) == expected
 
 
-@pytest.mark.quick_cases(0)
 @pytest.mark.parametrize(
     ("overrides", "problem"),
     [

@@ -5,6 +5,7 @@ import sys
 from hashlib import sha256
 from importlib import import_module
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -30,6 +31,13 @@ def check(name="Law", **params):
     return check_in_subprocess(source, SERVO, params)
 
 
+def assert_check_is_repeated():
+    """Stop the check before it starts its process, which is slow."""
+    children = f"{check_in_subprocess.__module__}.Children"
+    with patch(children, side_effect=InterruptedError), pytest.raises(InterruptedError):
+        check()
+
+
 @pytest.fixture(autouse=True)
 def _passed(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
@@ -41,13 +49,24 @@ def _passed(tmp_path, monkeypatch):
     sys.modules.pop("checked_gains", None)
 
 
-def test_only_the_same_class_file_and_parameters_skip_the_check():
+def test_only_the_same_class_files_and_values_skip_the_check(tmp_path, monkeypatch):
     assert check() is None
     assert len(Path("imports").read_text().split()) == 1
     assert "Other" in check("Other")
     assert "ki" in check(ki=1)
     LAW_FILE.write_text(LAW.replace("torque_nm", "torque"))
     assert "torque_nm" in check()
+
+    LAW_FILE.write_text(LAW)
+    GAINS_FILE.write_text("KP = 0")
+    assert_check_is_repeated()
+    GAINS_FILE.write_text("KP = 1")
+    (hiding := LAW_FILE.parent / GAINS_FILE).touch()
+    assert_check_is_repeated()
+    hiding.unlink()
+    monkeypatch.syspath_prepend(tmp_path)
+    import_module("checked_gains").KP = 0
+    assert_check_is_repeated()
 
 
 @pytest.mark.slow
