@@ -4,7 +4,9 @@ import tomllib
 
 import pytest
 from msgspec.structs import replace
+from typer.testing import CliRunner
 
+from decmesh.cli.application import app
 from decmesh.cli.firmware_bus import _sent_frames
 from decmesh.cli.firmware_template import choose_template
 from decmesh.scenario.load import load
@@ -53,3 +55,11 @@ def test_forwarded_copies_count_as_load(modules, bus, params, copies):
     frames = list(_sent_frames(replace(scenario, boards=boards), replace(scenario.bus, **bus)))
     votes, postures = modules, modules - 1
     assert len(frames) == votes + postures + copies
+
+
+def test_a_rejected_command_describes_no_scenario(tmp_path):
+    options = "--template=network", "--scenario=chain", "--set=body.modules=8"
+    result = CliRunner().invoke(app, ["firmware", str(tmp_path / "board"), *options])
+    assert result.exit_code == 2
+    assert "--set" in result.output
+    assert "bus.per" not in result.output
