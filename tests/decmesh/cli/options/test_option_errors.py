@@ -47,5 +47,6 @@ def test_the_hint_for_an_option_of_run_has_the_typed_value_if_it_is_valid(option
     arguments = ["check", "paper", *shlex.split(options)]
     with pytest.raises(typer.TyperException) as caught:
         app(arguments, standalone_mode=False)
-    hint = usage_message(caught.value, arguments).partition("e.g. ")[2]
+    problem, _, hint = usage_message(caught.value, arguments).partition("e.g. ")
+    assert (f"{arguments[-1]!r} is also invalid" in problem) == (arguments[-1] in {"20", "x"})
     assert shlex.split(hint) == ["--set", setting]
