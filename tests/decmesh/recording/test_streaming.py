@@ -1,8 +1,10 @@
 """Chunk sizes, disk-backed columns and time ranges do not change any value."""
 
 import json
+import shutil
 import tracemalloc
 from dataclasses import fields
+from functools import cache
 
 import numpy as np
 import pytest
@@ -43,31 +45,49 @@ def exported(folder, *options):
     return read_csv(folder / "ticks.csv")
 
 
+@pytest.fixture(scope="module", params=RUNS)
+def folders(request, tmp_path_factory):
+    """Return the folders of one run in chunks of the usual size, and in small ones."""
+    records = RUNS[request.param]()
+    usual, small = map(tmp_path_factory.mktemp, ("usual", "small"))
+    write_mcap(records, usual / "run.mcap")
+    with pytest.MonkeyPatch.context() as patch:
+        shrink(patch)
+        write_mcap(records, small / "run.mcap")
+    return usual, small
+
+
+@cache
+def replay_output(folder):
+    return invoke("replay", folder).stdout
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("name", RUNS)
-@pytest.mark.usefixtures("_each_core_count")
-def test_small_chunks_give_the_same_tables_and_replay(name, tmp_path, monkeypatch):
-    write_mcap(RUNS[name](), tmp_path / "run.mcap")
-    expected, verified = (
-        tables(read_recording(tmp_path))["ticks"],
-        invoke("replay", tmp_path).stdout,
-    )
-    timing = load(tmp_path).summary["realtime"]
+def test_small_chunks_give_the_same_tables(folders, monkeypatch):
+    usual, small = folders
+    expected, timing = tables(read_recording(usual))["ticks"], load(usual).summary["realtime"]
     shrink(monkeypatch)
     monkeypatch.setattr(export, "CELLS_PER_BLOCK", 100)
-    write_mcap(RUNS[name](), tmp_path / "run.mcap")
-    invoke("export", tmp_path, "--to", "npz")
-    with np.load(tmp_path / "ticks.npz") as arrays:
+    invoke("export", small, "--to", "npz")
+    with np.load(small / "ticks.npz") as arrays:
         np.testing.assert_equal(dict(arrays), expected)
-    assert invoke("replay", tmp_path, "--python-boards").stdout == verified
-    assert load(tmp_path).summary["realtime"] == timing
+    assert load(small).summary["realtime"] == timing
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", RUNS)
-def test_a_time_range_is_a_slice_of_the_whole_run(name, tmp_path, monkeypatch):
+@pytest.mark.usefixtures("_each_core_count")
+def test_small_chunks_give_the_same_replay(folders, monkeypatch):
+    usual, small = folders
+    expected = replay_output(usual)
     shrink(monkeypatch)
-    write_mcap(RUNS[name](), tmp_path / "run.mcap")
+    assert invoke("replay", small, "--python-boards").stdout == expected
+
+
+@pytest.mark.slow
+def test_a_time_range_is_a_slice_of_the_whole_run(folders, tmp_path, monkeypatch):
+    _usual, small = folders
+    shrink(monkeypatch)
+    shutil.copy(small / "run.mcap", tmp_path)
     whole, part = exported(tmp_path), exported(tmp_path, "--start", "170ms", "--end", "0.3s")
     assert part == {column: values[170:300] for column, values in whole.items()}
     run, excerpt = load(tmp_path), load(tmp_path, start_s=0.17, end_s=0.3)

@@ -7,6 +7,7 @@ import pytest
 import decmesh as api
 from decmesh.metrics.network.ring_bytes import RING_LABEL
 from tests.commands import decmesh
+from tests.decmesh.report.pages import report_html
 
 pytestmark = [pytest.mark.slow, pytest.mark.parametrize("scenario", ["ring", "paper"])]
 
@@ -24,8 +25,7 @@ def test_each_view_of_a_run_has_the_label(scenario, tmp_path):
     assert labels(summary.get("bytes_note", "")) == expected
     assert labels(decmesh("export", folder).stderr) == expected
     if expected:
-        decmesh("report", folder)
-        assert f"bytes, {RING_LABEL}" in (folder / "report.html").read_text()
+        assert f"bytes, {RING_LABEL}" in report_html(folder)
 
 
 def test_a_requirement_has_the_label(scenario):

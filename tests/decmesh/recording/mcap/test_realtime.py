@@ -2,6 +2,7 @@
 
 import json
 from dataclasses import fields
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -73,14 +74,19 @@ def non_canonical(records: Spool) -> Spool:
     return records._replace(realtime=tuple(traces))
 
 
-@pytest.mark.parametrize(
-    "records", [realtime_spool(), non_canonical(realtime_spool())], ids=["built-in", "external"]
-)
-def test_round_trip_restores_the_spool_byte_for_byte(tmp_path: Path, records: Spool) -> None:
+@cache
+def original_replay():
+    return replay(realtime_spool())
+
+
+@pytest.mark.parametrize("board", ["built-in", "external"])
+def test_round_trip_restores_the_spool_byte_for_byte(tmp_path: Path, board: str) -> None:
+    records = realtime_spool() if board == "built-in" else non_canonical(realtime_spool())
     restored = read_spool_of(written(records, tmp_path))
     assert_same(restored, records)
-    assert replay(restored) == replay(realtime_spool())
-    assert replay(restored).differences == ()
+    replayed = replay(restored)
+    assert replayed == original_replay()
+    assert replayed.differences == ()
 
 
 def test_replay_with_missing_traces_reports_how_much_was_verified(tmp_path: Path) -> None:
