@@ -7,12 +7,15 @@ from typing import Any
 from xml.etree import ElementTree as ET
 
 import pytest
+from typer.testing import CliRunner
 
+from decmesh.cli.application import app
 from decmesh.conformance import script_builders
 from decmesh.conformance.clauses import CLAUSES, Clause, run_clause
 from decmesh.conformance.comparison import ClauseResult, Verdict, check_clause
 from decmesh.conformance.harness import run_script
 from decmesh.conformance.script_builders import ScriptedRobot
+from decmesh.launch.programs import program_command
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.system.test_external_boards import BUILT_IN, SMALLEST
@@ -24,6 +27,15 @@ def conform(*argv: str) -> tuple[int, dict[str, Any]]:
     result = decmesh("conform", *argv, "--json")
     facts: dict[str, Any] = json.loads(result.stdout)
     return result.returncode, facts
+
+
+def conform_built_in(*argv: str) -> tuple[int, dict[str, Any]]:
+    """Start the board of each clause without `exit_with_parent`, so that it can be a fork."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("decmesh.conformance.harness.board_command", program_command)
+        command = ["conform", " ".join(BUILT_IN), *argv, "--json"]
+        result = CliRunner().invoke(app, command, catch_exceptions=False)
+    return result.exit_code, json.loads(result.stdout)
 
 
 def results(facts: dict[str, Any]) -> dict[str, str]:
@@ -39,7 +51,7 @@ def run_one_clause(command: list[str], clause: Clause, joint: str, folder: Path)
 def test_built_in_board_passes_every_clause(tmp_path: Path) -> None:
     report = tmp_path / "report.xml"
     argv = "--joint", "knee", "--ticks", "0", "--within", "60s", "--junit", str(report)
-    code, facts = conform(" ".join(BUILT_IN), *argv)
+    code, facts = conform_built_in(*argv)
     assert set(results(facts).values()) == {ClauseResult.PASSED}, facts
     assert len(facts["clauses"]) == len(CLAUSES) + 1
     assert code == ExitCode.OK
@@ -57,7 +69,7 @@ def test_built_in_board_passes_a_whole_scenario(tmp_path: Path) -> None:
 def test_built_in_board_conforms_on_two_legs() -> None:
     pytest.importorskip("mujoco")
     argv = "--scenario", "biped", "--joint", "left_ankle", "--role", "smallest"
-    code, facts = conform(" ".join(BUILT_IN), *argv)
+    code, facts = conform_built_in(*argv)
     assert {name for name, result in results(facts).items() if result != "passed"} == {"timing"}
     assert code == ExitCode.OK
 

@@ -157,6 +157,7 @@ def test_started_by_hand_it_rejoins_after_a_kill_and_exits_without_a_plant(by_ha
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_in_empty_folder", "_forked_workers")
 def test_the_python_agent_passes_and_fails_with_a_wrong_sign(tmp_path):
     assert len(AGENT.with_suffix(".py").read_text(encoding="utf-8").splitlines()) <= 35
     for kp_nm_rad, status in ((60.0, "pass"), (-60.0, "fail")):

@@ -4,8 +4,10 @@ import json
 import shutil
 
 import pytest
+from typer.testing import CliRunner
 
 import decmesh
+from decmesh.cli.application import app
 from decmesh.conformance.script_builders import ScriptedRobot
 from decmesh.conformance.suite import run_clauses
 from decmesh.launch.twin import Twin
@@ -59,12 +61,15 @@ def elves(tmp_path_factory):
     return root
 
 
-def test_a_board_without_the_mode_gets_one_note_that_the_report_repeats(tmp_path):
+def test_a_board_without_the_mode_gets_one_note_that_the_report_repeats(tmp_path, monkeypatch):
     folder = tmp_path / "run"
     assert run(folder, f"board.hip.command={json.dumps(SMALLEST)}").count(NOTE) == 1
     assert decmesh.load(folder).summary["failsafe"]["basic_boards"] == ["hip"]
     assert replayed(folder)[1]["identical"]
-    assert commands.decmesh("report", folder).returncode == ExitCode.OK
+    # The figures are built, but rendering them would take longer than the run.
+    monkeypatch.setattr("decmesh.report.pictures.encode_figure", lambda *_: b"")
+    report = CliRunner().invoke(app, ["report", str(folder)], catch_exceptions=False)
+    assert report.exit_code == ExitCode.OK
     assert NOTE in (folder / "report.html").read_text(encoding="utf-8")
 
 
