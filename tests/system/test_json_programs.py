@@ -17,10 +17,18 @@ from plant_server.spool.spool import recorded_scenario
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import canonical
 from tests.commands import decmesh
+from tests.decmesh.studies.without_figures import without_figures
 from tests.module_agent.custom.programs import AS_RULE, COMMAND, ON_KNEE, project, running_in
 from tests.system.rig import eventually
 
 pytestmark = pytest.mark.slow
+
+
+@pytest.fixture
+def _in_unrelated_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Like `_in_empty_folder`, but the test's files stay outside the working folder."""
+    (folder := tmp_path / "unrelated").mkdir()
+    monkeypatch.chdir(folder)
 
 
 def state_hash(folder: Path) -> str:
@@ -60,6 +68,7 @@ def test_a_forged_recording_cannot_supply_a_folder(tmp_path: Path):
     assert [*scenario.rig.sources.values()] == ["program"]
 
 
+@pytest.mark.usefixtures("_in_unrelated_folder")
 def test_an_edit_repeats_the_runs_of_a_journal(tmp_path: Path):
     """The command names only a wrapper, and the project moves with its journal."""
     file, starts = project(tmp_path / "a", ON_KNEE.replace(COMMAND, "sh start")), tmp_path / "log"
@@ -70,8 +79,8 @@ def test_an_edit_repeats_the_runs_of_a_journal(tmp_path: Path):
     def starts_program(folder: Path) -> bool:
         starts.unlink(missing_ok=True)
         options = "--vary", "board.knee.params.kp=300", "--workers", "1", "--out", folder / "out"
-        result = decmesh("study", folder / "robot.toml", *options, "--measure=energy_j", "--json")
-        assert result.returncode == ExitCode.OK, result.stderr
+        result = without_figures("study", folder / "robot.toml", *options, "--measure=energy_j")
+        assert result.exit_code == ExitCode.OK, result.stderr
         assert (REUSE_NOTE in " ".join(result.stderr.split())) != starts.exists()
         return starts.exists()
 
@@ -88,6 +97,7 @@ def test_an_edit_repeats_the_runs_of_a_journal(tmp_path: Path):
     assert starts_program(copy)
 
 
+@pytest.mark.usefixtures("_in_unrelated_folder")
 def test_the_own_run_of_a_test_is_never_reused(tmp_path: Path):
     """No journal watches the edited file, which is outside the program's folder."""
     file = project(tmp_path / "a", ON_KNEE.replace(COMMAND, "sh -c '. ../start'"))
