@@ -9,13 +9,16 @@ from types import SimpleNamespace
 
 import pytest
 
+from decmesh.launch import rigs
 from decmesh.launch.folders import CLAIM
 from decmesh.launch.processes import SPOOL
 from decmesh.live.lifecycle import WRITING, _show_result
 from decmesh.recording.files import MCAP
+from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.decmesh.live.pages import NEEDS_BROWSER, Page
+from tests.ports import in_rig_folder_only
 from tests.system.background import start_decmesh
 from tests.system.rig import eventually, has_ticks
 
@@ -70,19 +73,29 @@ def test_the_offered_command_recovers_a_killed_run(tmp_path):
     assert (folder / MCAP).exists()
 
 
+@pytest.fixture
+def free_port(tmp_path, monkeypatch):
+    """Unlike `run`, `plant` does not move to other ports if another test has the default ones."""
+    claim = rigs.claim(load("chain", ["rig.base_port=18340"]), tmp_path)
+    with in_rig_folder_only(claim) as placed, monkeypatch.context() as patch:
+        patch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
+        yield placed.rig.base_port
+
+
 @pytest.mark.slow
 @NEEDS_BROWSER
-def test_an_open_page_shows_another_body_after_a_killed_plant(browser, tmp_path, monkeypatch):
+def test_an_open_page_shows_another_body_after_a_killed_plant(
+    browser, free_port, tmp_path, monkeypatch
+):
     monkeypatch.setenv("BROWSER", "true")
     name, page = f"kept{os.getpid()}", Page(browser)
+    rig = f"--set=rig.name={name}", f"--set=rig.base_port={free_port}"
     with started("live", "--keep-running", "--rig", name) as server:
         browser.open(server.stdout.readline().strip(), 1280, 800)
         try:
             page.wait_for("#notice", name)
             for scenario, joint in (("paper", "knee"), ("chain", "j3")):
-                with started(
-                    "plant", scenario, f"--set=rig.name={name}", "--out", tmp_path / joint
-                ):
+                with started("plant", scenario, *rig, "--out", tmp_path / joint):
                     page.wait_for(".boards", joint)
                 page.wait_for("#notice", "No recording")
         finally:
