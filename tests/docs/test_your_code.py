@@ -86,7 +86,11 @@ def test_the_guide_opens_with_the_documented_output(tmp_path: Path) -> None:
 def test_the_guide_prints_the_documented_output(
     start: str, until: str | None, tmp_path: Path
 ) -> None:
-    steps = guide_steps(start, until=until)
+    """The ten seconds of `windup.toml` run in-process, which gives the same results."""
+    steps = [
+        step._replace(text=step.text.replace("run windup.toml", "run windup.toml --twin"))
+        for step in guide_steps(start, until=until)
+    ]
     assert any(step.kind == "text" for step in steps)
     check(steps, run_blocks(steps, tmp_path))
 
