@@ -1,15 +1,20 @@
 """Recorded chains in separate processes, through `decmesh run`, against bare Zenoh."""
 
 import json
+import subprocess
 from functools import partial
 
-from decmesh.bodies.chain_file import chain_text, scaled_chain
 from tests.bench.commands import Checkout, checkouts_of
 from tests.bench.registry import BASELINE, Contender, Figures, Group, Ratio, Settings
 from tests.bench.systems import ZENOH_TUNED, run_job
 
 BOARDS = (8, 20, 30)
 GOAL = 0.80
+PRINT_CHAIN = """
+from decmesh.bodies.chain_file import chain_text, scaled_chain
+print(chain_text(scaled_chain({boards}, mass_kg=80.0, height_m=1.8, parts="ideal")))
+"""
+"""Each checkout writes its own file, because a baseline may lack the latest rules."""
 
 
 def group(settings: Settings) -> Group:
@@ -31,8 +36,9 @@ def group(settings: Settings) -> Group:
 
 
 def _recorded_chain(checkout: Checkout, boards: int, ticks: int) -> Figures:
-    tables = scaled_chain(boards, mass_kg=80.0, height_m=1.8, parts="ideal")
-    (checkout.folder / "chain.toml").write_text(chain_text(tables))
+    command = checkout.python, "-c", PRINT_CHAIN.format(boards=boards)
+    with (checkout.folder / "chain.toml").open("w") as file:
+        subprocess.run(command, stdout=file, cwd=checkout.folder, check=True)
     checkout.timed(f"run chain.toml --duration {ticks}ms")
     summary = json.loads((checkout.folder / "run" / "summary.json").read_bytes())
     return {"ticks_per_s": summary["ticks_per_s"]}

@@ -63,6 +63,7 @@ class Checkout:
 
     def __init__(self, executable: Path, environment: dict[str, str] | None = None) -> None:
         self._executable = executable
+        self.python = executable.with_name("python")
         self._variables = [f"{name}={value}" for name, value in (environment or {}).items()]
         self._folder = TemporaryDirectory(prefix="decmesh-bench-", dir=scratch_folder())
         self.folder = Path(self._folder.name)
