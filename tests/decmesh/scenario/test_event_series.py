@@ -1,5 +1,6 @@
 """A series is the scenario of its occurrences written out, or is rejected in one line."""
 
+import re
 from decimal import Decimal
 from pathlib import Path
 from random import Random
@@ -165,3 +166,21 @@ def test_occurrences_that_cannot_act_make_a_test_inconclusive(tmp_path: Path) ->
 def test_a_running_robot_rejects_a_series_by_name() -> None:
     with pytest.raises(decmesh.EventError, match="every_s and count"):
         decmesh.Robot("paper").do("cut", link="ankle-knee", duration_s=0.1, every_s=1, count=2)
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_each_suggested_duration_includes_all_events(seed: int) -> None:
+    random = Random(seed)
+    events = [
+        CUT | {"at_s": random.randint(1, 9)},
+        CUT | {"at_s": random.randint(1, 9)},
+        CUT | {"at_s": random.choice((0, 2)), "every_s": 2, "count": random.randint(2, 6)},
+    ]
+    random.shuffle(events)
+    with pytest.raises(ScenarioError) as caught:
+        _scenario(events)
+    durations = re.findall(r"run\.duration_s to (?:at least )?([\d.]+)", str(caught.value))
+    assert durations
+    for text in set(durations):
+        scenario = _scenario(events, duration_s=float(text))
+        assert scenario.events[-1].tick < scenario.run.ticks

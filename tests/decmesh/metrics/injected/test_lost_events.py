@@ -77,7 +77,7 @@ def test_a_resolved_scenario_may_have_late_and_invalid_events():
     assert "0.05 s" in rejected
     assert "no effect" in rejected
     assert "0.2 s" in late
-    assert "run.duration_s" in late
+    assert late.endswith("increase run.duration_s (or --duration, if given) to 1.2")
 
 
 def test_a_plug_counts_while_the_unplugged_process_is_still_exiting():
