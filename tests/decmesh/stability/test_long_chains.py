@@ -108,6 +108,14 @@ def test_the_link_to_a_free_socket_is_not_printed_as_a_bridge(name, settings, en
     assert next(bridge_lines(scenario, redundancy(scenario))).endswith(ending)
 
 
+@pytest.mark.parametrize(("settings", "expected"), [([], ["hip-neck"]), (["event=[]"], [])])
+def test_the_link_to_a_scheduled_module_has_its_own_line(settings, expected):
+    scenario = load("add-module", settings)
+    first, *others = bridge_lines(scenario, redundancy(scenario))
+    assert first.endswith(": ankle-knee, knee-hip")
+    assert [line.split(": ")[1] for line in others if "plugged-in" in line] == expected
+
+
 def test_the_bridges_beside_a_spare_link_are_named(tmp_path):
     scenario = load(chain(tmp_path, 9), ['network.spare_links=["j0-j2"]'])
     assert "j2-j3, j3-j4" in next(bridge_lines(scenario, redundancy(scenario)))
