@@ -58,7 +58,7 @@ def isolation_warnings(scenario: Scenario) -> Iterator[str]:
         f"link.delay_ms: the delay isolates the boards above {joint}, and an isolated winner is not"
         f" enabled; samples from the ground take {expired.age_ticks * tick_ms:g} ms to reach"
         f" {joint}, but must take less than {expired.kept_ticks * tick_ms:g} ms; more rounds do not"
-        " help, so reduce the delay or shorten the chain"
+        " prevent the isolation, so reduce the delay or shorten the chain"
     )
 
 
