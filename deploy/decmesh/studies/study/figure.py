@@ -17,7 +17,9 @@ from typing import Any
 
 from matplotlib import style
 from matplotlib.axes import Axes
+from matplotlib.backends.backend_agg import RendererAgg
 from matplotlib.figure import Figure
+from matplotlib.text import Text
 
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.measures.names import measure_of
@@ -136,10 +138,14 @@ def study_drawing(
 
 def _grow_for_x_labels(figure: Figure) -> None:
     """Add the height of tilted and wrapped labels, so that the panels keep theirs."""
+    # Without a shared renderer, each label would allocate and keep an image of the whole page.
+    renderer = RendererAgg(1, 1, figure.dpi)
+
+    def tallest(labels: Sequence[Text]) -> float:
+        return max((label.get_window_extent(renderer).height for label in labels), default=0.0)
+
     height = max(
-        axes.xaxis.label.get_window_extent().height
-        + max((tick.get_window_extent().height for tick in axes.get_xticklabels()), default=0.0)
-        for axes in figure.axes
+        tallest([axes.xaxis.label]) + tallest(axes.get_xticklabels()) for axes in figure.axes
     )
     grid = figure.axes[0].get_gridspec()
     assert grid is not None
