@@ -75,9 +75,10 @@ def test_only_affected_entries_without_a_version_are_repeated(
 
 
 @pytest.mark.parametrize(("name", "is_kept"), [("paper", True), ("computed-torque", False)])
-def test_custom_code_that_version_13_could_not_follow_up_is_repeated(name, is_kept):
+@pytest.mark.parametrize("version", [13, 14, 15])
+def test_custom_code_that_a_version_could_not_follow_up_is_repeated(name, is_kept, version):
     task = StudyTask(0, load(name, ["run.duration_s=0.1"]), further=False)
-    entry = SCENARIO_RUNS.task(task) | {RULES: 13}
+    entry = SCENARIO_RUNS.task(task) | {RULES: version}
     entry["evidence"]["late_plugs"] = []
     assert is_reused(SCENARIO_RUNS, task, entry)
     entry["evidence"]["reasons"] = [[Category.UNTESTED.value, "late-fault"]]

@@ -207,6 +207,32 @@ def test_new_files_and_folders_are_real(tmp_path):
     assert contents(tmp_path) == {tmp_path / "new": b"second"}
 
 
+def test_a_program_reads_a_named_temporary_file_that_is_opened_again(tmp_path):
+    with protected_files(), tempfile.NamedTemporaryFile(dir=tmp_path) as file:
+        Path(file.name).write_bytes(b"gain")
+        assert subprocess.check_output(["cat", file.name]) == b"gain"
+    assert not any(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize(
+    "opener",
+    [
+        os.open,
+        lambda path, flags: os.open(path, flags, 0o600),
+        lambda _, flags: os.open("log", flags),
+    ],
+    ids=["kept", "redirected", "own-path"],
+)
+def test_a_custom_opener_writes_to_the_copy(tmp_path, monkeypatch, opener):
+    monkeypatch.chdir(tmp_path)
+    Path("log").write_bytes(b"1")
+    with protected_files():
+        with open("log", "ab", opener=opener) as file:
+            file.write(b"2")
+        assert Path("log").read_bytes() == b"12"
+    assert Path("log").read_bytes() == b"1"
+
+
 def test_a_removed_file_is_found_after_a_program_has_built_it_again(tmp_path):
     built = tmp_path / "gains"
     built.write_bytes(b"old")
