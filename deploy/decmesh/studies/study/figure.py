@@ -139,7 +139,7 @@ def study_drawing(
 def _grow_for_x_labels(figure: Figure) -> None:
     """Add the height of tilted and wrapped labels, so that the panels keep theirs."""
     # Without a shared renderer, each label would allocate and keep an image of the whole page.
-    renderer = RendererAgg(1, 1, figure.dpi)
+    renderer = RendererAgg(1, 1, figure.dpi)  # type: ignore[no-untyped-call]
 
     def tallest(labels: Sequence[Text]) -> float:
         return max((label.get_window_extent(renderer).height for label in labels), default=0.0)
