@@ -15,7 +15,7 @@ from decmesh.upgrade.adapter.translation import (
 from protocol.robot.scenario import ScenarioError
 from protocol.wire.frames import ProtocolError, decode
 from protocol.wire.timing import Timing
-from tests.system.test_external_boards import SMALLEST, replayed, run
+from tests.system.external_boards import SMALLEST, replayed, run
 
 HERE = Path(__file__).parent
 ADAPTER = ["{python}", "-m", "deploy.upgrade.adapter", "{joint}", "{scenario}"]

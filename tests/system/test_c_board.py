@@ -13,10 +13,10 @@ from decmesh.launch.programs import board_command
 from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
+from tests.system.external_boards import replayed, run
 from tests.system.lan import IMMOVABLE
 from tests.system.rig import CRAWL, TIMEOUT_S, eventually, full_speed, has_started, status_of
 from tests.system.test_conform import run_one_clause
-from tests.system.test_external_boards import replayed, run
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 

@@ -18,7 +18,7 @@ from decmesh.conformance.script_builders import ScriptedRobot
 from decmesh.launch.programs import program_command
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
-from tests.system.test_external_boards import BUILT_IN, SMALLEST
+from tests.system.external_boards import BUILT_IN, SMALLEST
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 

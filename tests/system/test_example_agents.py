@@ -18,9 +18,9 @@ from protocol.wire import enrolment, frames
 from protocol.wire.board_file import encode_board_file
 from tests.commands import decmesh
 from tests.docs.documents import ROOT
+from tests.system.external_boards import replayed, run
 from tests.system.rig import TIMEOUT_S, eventually, output_of, status_of, twin_digest
 from tests.system.test_conform import conform, results, run_one_clause
-from tests.system.test_external_boards import replayed, run
 from tests.system.test_started_by_hand import by_hand  # noqa: F401 - a fixture
 
 SOURCE = ROOT / "deploy/boards/hip_board.py"

@@ -2,35 +2,17 @@
 
 import json
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.recorded import read_spool_of
+from tests.system.external_boards import BUILT_IN, SMALLEST, replayed, run
 from tests.system.lan import IMMOVABLE
 from tests.system.rig import twin_digest
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
-
-SMALLEST = ["{python}", "deploy/boards/smallest_board.py", "{board}"]
-BUILT_IN = ["{python}", "-m", "module_agent", "{joint}", "--scenario", "{scenario}"]
-
-
-def run(folder: Path, scenario: str, commands: dict[int | str, list[str]], *settings: str) -> str:
-    """Run a scenario with these board programs and return its standard error."""
-    programs = [f"board.{board}.command={json.dumps(argv)}" for board, argv in commands.items()]
-    options = [word for setting in (*programs, *settings) for word in ("--set", setting)]
-    result = decmesh("run", scenario, "--json", "--out", str(folder), *options)
-    assert result.returncode == ExitCode.OK, result.stderr
-    return result.stderr
-
-
-def replayed(folder: Path) -> tuple[int, dict[str, Any]]:
-    result = decmesh("replay", "--json", str(folder))
-    facts: dict[str, Any] = json.loads(result.stdout)
-    return result.returncode, facts
 
 
 def test_smallest_board_takes_part_and_replays_from_its_recorded_output(tmp_path: Path) -> None:

@@ -26,8 +26,8 @@ from tests import commands
 from tests.decmesh.emulation import needs_emulator
 from tests.failsafe_faults import ANKLE, CUT, HIP, MODE
 from tests.module_agent.mcu.firmware import image_with_main
+from tests.system.external_boards import BUILT_IN, SMALLEST, replayed
 from tests.system.lan import IMMOVABLE
-from tests.system.test_external_boards import BUILT_IN, SMALLEST, replayed
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 

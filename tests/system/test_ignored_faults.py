@@ -7,8 +7,8 @@ import pytest
 import decmesh as api
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
+from tests.system.external_boards import BUILT_IN, run
 from tests.system.lan import IMMOVABLE
-from tests.system.test_external_boards import BUILT_IN, run
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 

@@ -11,7 +11,7 @@ from protocol.process.exit_codes import ExitCode
 from tests.decmesh.launch.test_native_callbacks import PARTS, RULE
 from tests.decmesh.spools import run_to_spool
 from tests.recorded import first_difference
-from tests.system.test_external_boards import replayed, run
+from tests.system.external_boards import replayed, run
 
 pytestmark = pytest.mark.slow
 

@@ -13,7 +13,7 @@ from decmesh.metrics.judging import durations
 from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
 from protocol.process.stop_signals import StoppedError
-from tests.system.test_external_boards import BUILT_IN
+from tests.system.external_boards import BUILT_IN
 from tests.system.test_rejected_frames import FAULTY_HIP, TEXTS
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]

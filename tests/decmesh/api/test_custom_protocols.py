@@ -13,7 +13,7 @@ from decmesh.recording.epochs import epochs
 from decmesh.recording.replay.custom import RecordedParts
 from decmesh.recording.trajectory import trajectory
 from decmesh.scenarios.hysteresis import Hysteresis
-from tests.decmesh.cli.test_recordings import invoke
+from tests.decmesh.cli.recordings import invoke
 from tests.decmesh.spools import run_to_spool
 from tests.realtime.robot import Host, RealtimeRobot
 from tests.recorded import first_difference, replay

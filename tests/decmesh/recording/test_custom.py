@@ -22,7 +22,7 @@ from decmesh.scenario.load import load
 from plant_server.spool.spool import Spool
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import CustomClass
-from tests.decmesh.cli.test_recordings import _unencoded_pictures, invoke  # noqa: F401
+from tests.decmesh.cli.recordings import invoke
 from tests.decmesh.spools import run_to_spool, spool
 from tests.module_agent.custom_parts import ELECTION, SERVO
 from tests.realtime.robot import Host, RealtimeRobot

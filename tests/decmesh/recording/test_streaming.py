@@ -19,7 +19,7 @@ from decmesh.recording.replay import window
 from decmesh.recording.table_files import write_tables
 from decmesh.recording.time_range import TimeRange
 from decmesh.tabular import columns
-from tests.decmesh.cli.test_recordings import invoke, read_csv, write_spool_file
+from tests.decmesh.cli.recordings import invoke, read_csv, write_spool_file
 from tests.decmesh.spools import native_spool, realtime_spool, spool, timed
 from tests.recorded import replay, tables, write_mcap
 

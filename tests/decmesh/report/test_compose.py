@@ -25,7 +25,7 @@ from decmesh.report.sections.run_table import NO_WALL_TIME
 from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
-from tests.decmesh.cli.test_recordings import invoke
+from tests.decmesh.cli.recordings import invoke
 from tests.decmesh.recordings import chain, recording, run
 from tests.decmesh.report.pages import page_of, report_of
 

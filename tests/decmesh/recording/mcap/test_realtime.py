@@ -20,7 +20,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.wire.frames import KINDS, VERSION, seal
 from protocol.wire.trace import Trace
 from protocol.wire.trace_differences import decode_trace_message
-from tests.decmesh.cli.test_recordings import invoke, truncate, write_tampered
+from tests.decmesh.cli.recordings import invoke, truncate, write_tampered
 from tests.decmesh.recording.mcap.test_file import assert_same, contents, written
 from tests.decmesh.spools import realtime_spool
 from tests.recorded import (

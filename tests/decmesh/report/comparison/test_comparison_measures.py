@@ -12,7 +12,7 @@ from decmesh.report.comparison.measures import measure_rows, notes_on
 from decmesh.report.comparison.tables import comparison
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import read_runs
-from tests.decmesh.cli.test_recordings import invoke
+from tests.decmesh.cli.recordings import invoke
 from tests.decmesh.recordings import run
 
 pytestmark = pytest.mark.slow

@@ -13,7 +13,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import BoardFault
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.states import FaultCode
-from tests.decmesh.cli.test_recordings import invoke
+from tests.decmesh.cli.recordings import invoke
 from tests.decmesh.reference_runs import run_twin
 from tests.decmesh.scenario.error_text import without_source
 from tests.module_agent.custom_parts import ELECTION, SERVO

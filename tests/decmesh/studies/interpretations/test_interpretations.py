@@ -45,7 +45,7 @@ from decmesh.studies.interpretations.search import SearchEffort
 from decmesh.studies.interpretations.table import interpretations_table
 from decmesh.text.table_ii import PAPER
 from tests.commands import decmesh
-from tests.decmesh.cli.test_recordings import invoke
+from tests.decmesh.cli.recordings import invoke
 
 NAMES = [interpretation.name for interpretation in interpretations()]
 SMALL_SEARCH = SearchEffort(6, 1)
