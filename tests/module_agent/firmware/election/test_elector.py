@@ -1,13 +1,21 @@
 """An election-only board elects like a normal board, on any graph."""
 
 from collections.abc import Sequence
+from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from module_agent.firmware.config import ElectionConfig
+from module_agent.firmware.controller import Candidate, FaultError, Vote
 from module_agent.firmware.election.elector import Ballot, Elector, ElectorConfig, urgency
+from module_agent.firmware.election.max_consensus import MaxConsensus
+from module_agent.firmware.election.protocols import NodeConfig
+from module_agent.firmware.election.rule_elector import rule_elector
 from protocol.robot.random_hash import draw
+from protocol.robot.states import FaultCode
 from protocol.wire.frames import LinkFrame, Reason, decode
 
 RUN = 0x8000_0001
@@ -141,3 +149,32 @@ def test_urgencies_are_uniform() -> None:
     assert len(set(drawn)) == len(drawn)
     worst = max(abs(value - (n + 0.5) / len(drawn)) for n, value in enumerate(drawn))
     assert worst < 1.95 / len(drawn) ** 0.5  # Kolmogorov-Smirnov test at 99.9 %.
+
+
+MIDDLE = ElectorConfig(1, (0, 2), boards=3, seed=5, loss=0.0, rounds=3, watched_rounds=3)
+
+
+def test_a_rule_receives_only_on_the_links_of_each_scheduled_round() -> None:
+    assert MIDDLE.senders == (0, 2)
+    config = replace(MIDDLE, schedule_rounds=2, deaf_rounds=((1, 2), (2,)))
+    inner = Mock(wraps=MaxConsensus(config))
+    build, boards = Mock(return_value=inner), electors([(1,), (0, 2), (1,)], rounds=3)
+    boards[1], rule = rule_elector(config, build, 2, run_id=RUN)
+    build.assert_called_once_with(
+        NodeConfig(1, 3, (2,), ElectionConfig(4, 3, keeps_last=False, voters=2), 5)
+    )
+    run_epochs(boards, 2)
+    rounds = [call.args[0] for call in inner.vote.call_args_list]
+    assert [[each.sender for each in now.messages] for now in rounds] == [[], [2], [], [2]] * 2
+    assert all(now.complete for now in rounds)
+    assert rule.failure is None
+
+
+def test_a_rule_is_silent_from_its_first_failure_on() -> None:
+    inner, vote = Mock(), Vote(Candidate(0.5, 1), enabled=True)
+    fault = FaultError(FaultCode(4), summary="no vote", trace="trace")
+    inner.vote.side_effect = [*[vote] * 6, fault, vote]
+    board, rule = rule_elector(MIDDLE, lambda _: inner, 0, run_id=RUN)
+    assert [decode(LinkFrame, board.tick()[0]).silent for _ in range(9)] == [0] * 6 + [1] * 3
+    assert rule.failure == (2, "no vote")
+    assert not board.election.enabled

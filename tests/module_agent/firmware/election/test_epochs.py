@@ -390,3 +390,13 @@ def test_departed_winner_is_replaced_at_the_next_latch(last_tick: int) -> None:
     assert enabled[3] == [False, False], "the winner has left"
     assert enabled[PERIOD + 2] == enabled[3], "no other board is enabled"
     assert enabled[PERIOD + 3] == [False, True], "until the next latch"
+
+
+def test_a_board_that_fails_in_mid_epoch_forwards_its_best_and_does_not_win() -> None:
+    knee = election(keeps_last=False)
+    knee.tick(0, 1.0, [], [])
+    knee.relay(board_config(1))
+    assert not knee.enabled
+    for tick in (1, 2, 3):
+        knee.tick(tick, 0.0, [received(0, 0.5)], [0])
+    assert (knee.sent.best, knee.enabled) == ((1.0, 1), False)

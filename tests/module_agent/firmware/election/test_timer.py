@@ -11,8 +11,9 @@ from module_agent.firmware.controller import Candidate
 from module_agent.firmware.election.epochs import Election, Gossip, ReceivedGossip
 from module_agent.firmware.election.max_consensus import MaxConsensus
 from module_agent.firmware.election.protocols import NodeConfig
-from module_agent.firmware.election.timer import NOT_STARTED, ElectionTimer
+from module_agent.firmware.election.timer import NOT_STARTED, ElectionTimer, SignalStamper
 from module_agent.firmware.links.frame_writer import BLANK_FRAME
+from module_agent.firmware.signal_buffer import SignalBuffer
 from protocol.robot.clocks import Clock
 from protocol.robot.election_protocols import find_protocol
 from protocol.robot.hardware import ClockSpec
@@ -169,3 +170,9 @@ def test_a_single_winner_under_loss_was_the_most_urgent_at_its_own_opening(seed)
     assert correct
     for epoch in correct:
         assert line.winners(epoch) == [line.most_urgent(epoch)], epoch
+
+
+def test_signals_get_the_plant_tick_instead_of_the_timer():
+    signals = SignalBuffer(1)
+    SignalStamper(signals).consume(17, 5, [])
+    assert signals.slot == 17

@@ -68,3 +68,9 @@ def test_a_correct_sender_is_not_blamed_for_an_outage(seed):
         repeated = sent[max(tick - 1, 0) : tick + 1] if tick < TICK else [sent[tick]]
         arrivals += [(seen, each) for each in [sent[tick], *repeated * random.randint(0, 3)]]
     assert rejection(*arrivals) is None
+
+
+def test_a_value_outside_the_bounds_of_its_field_is_explained():
+    found = rejection((7, frame(7, mass_kg=-1.0)))
+    assert found.reason == "range"
+    assert "mass_kg" in found.detail
