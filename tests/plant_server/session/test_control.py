@@ -23,6 +23,8 @@ from protocol.robot.events import (
     Plug,
     Push,
     ReferenceChange,
+    SensorFault,
+    SidewaysPush,
     Tilt,
     Translation,
     Unplug,
@@ -31,7 +33,15 @@ from protocol.robot.events import (
 )
 from protocol.robot.states import Counters, State
 from protocol.robot.stimuli import Prts, RaisedCosine
-from protocol.wire.control_requests import EVENTS, RESUME, STATUS, PaceOrder, encode_control_request
+from protocol.wire.control_requests import (
+    EVENTS,
+    RESUME,
+    STATUS,
+    AllBoardsOrder,
+    LeaderOrder,
+    PaceOrder,
+    encode_control_request,
+)
 from protocol.wire.frames import VERSION, LinkUse, TorqueFrame, encode, seal
 from tests.plant_server.plant import (
     ANKLE,
@@ -462,3 +472,49 @@ def test_a_paused_run_steps_by_the_requested_ticks() -> None:
     assert pace.pace == 0.5
     assert "refused" in ask(lockstep, ["pace", 0.0], watch=watch)
     assert "realtime" in ask(lockstep, PaceOrder(1.0))["refused"]
+
+
+@pytest.mark.parametrize("sensor", ["imu", "all"])
+def test_a_sensor_fault_needs_a_board_with_that_sensor(sensor: str) -> None:
+    lockstep, fault = plant(), SensorFault(HIP, sensor, "stuck", 0.0, 0)
+    assert "imu" in ask(lockstep, SensorFault(KNEE, "imu", "stuck", 0.0, 0))["refused"]
+    assert ask(lockstep, fault) == {"tick": 1}
+    assert lockstep.plant.command_queue.due_by(9) == [fault]
+
+
+def test_a_planar_body_rejects_a_sideways_push() -> None:
+    lockstep = plant()
+    assert "sideways" in ask(lockstep, SidewaysPush(HIP, 1.0, 1, 1.0))["refused"]
+    assert lockstep.plant.command_queue.next_tick is None
+
+
+def test_a_load_is_checked_against_all_later_body_changes() -> None:
+    unload = Load(HIP, -6.0, 0.25, 0.0)
+    lockstep = plant(events=[(5, Push(HIP, 1.0, 1)), (9, unload)])
+    assert "trunk" in ask(lockstep, unload)["refused"]
+    assert ask(lockstep, Load(HIP, -1.0, 0.25, 0.0)) == {"tick": 1}
+
+
+def test_a_group_reply_has_all_instructions_and_the_late_boards_that_remain() -> None:
+    watch = PlantWatch(list(JOINTS), Plugs(list(JOINTS), "start {}".format))
+    watch.late = [KNEE]
+    response = ask(plant(present=(KNEE,)), AllBoardsOrder("plug", None), watch=watch)
+    assert (response["open_tick"], response["waits_for"]) == (0, ["knee"])
+    assert response["to_do"].split("; ") == [
+        watch.plugs.instruction(board, "plug") for board in (ANKLE, HIP)
+    ]
+    assert "waits_for" not in ask(plant(), AllBoardsOrder("unplug", None), watch=watch)
+
+
+def test_an_order_in_an_open_tick_addresses_the_leader_of_the_last_closed_one() -> None:
+    lockstep = plant()
+    lockstep.plant.latest[KNEE] = torque_frame(-1, board=KNEE)
+    open_tick(lockstep)
+    reply(lockstep, HIP)
+
+    def order(command: Command) -> dict[str, Any]:
+        return ask(lockstep, LeaderOrder(leg=0, command=values_of(command), ticks=None))
+
+    assert "push" in order(Push(0, 1.0, 1))["refused"]
+    assert order(Unplug(0)) == {"tick": 1, "joint": "knee"}
+    assert order(Plug(0)) == {"tick": 2, "joint": "knee"}

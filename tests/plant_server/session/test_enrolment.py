@@ -275,3 +275,16 @@ def test_a_deployed_board_needs_only_the_robot_digest(robot_digest, reason):
     reply = decode_reply(encode_enrolment(plant.decide(request(KNEE), robot_digest=robot_digest)))
     assert (reply.verdict == EnrolmentVerdict.ACCEPTED) == (reason is None)
     assert (reason or "") in reply.reason
+
+
+def test_an_unsuitable_module_is_the_last_check_and_takes_no_joint() -> None:
+    subject, objection = enrolment(), {KNEE: "too heavy"}.get
+    assert subject.decide(request(KNEE), objection) == EnrolmentReply(
+        VERSION, EnrolmentVerdict.UNSUITABLE_MODULE, "too heavy", RUN, 0
+    )
+    stranger = request(KNEE)._replace(rig="other")
+    assert subject.decide(stranger, objection).verdict == EnrolmentVerdict.WRONG_RIG
+    assert subject.decide(request(HIP, boot=0), objection) == accepted(1)
+    assert (subject.enrolled, subject.absent) == ({HIP}, ["ankle", "knee"])
+    subject.evict(HIP)
+    assert (subject.enrolled, subject.absent) == (set(), JOINTS)

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from plant_server.body.support import LEVEL
 from plant_server.session.record import COMPLETE, FELL, UndrivenJoint, last_line
-from protocol.robot.events import Command, Push, Tilt, Translation
+from protocol.robot.events import Command, MidwayDeparture, MidwayUnplug, Push, Tilt, Translation
 from protocol.robot.hardware import IDEAL, MotorSpec
 from protocol.robot.states import State
 from protocol.robot.stimuli import RaisedCosine
@@ -25,6 +25,7 @@ from protocol.wire.frames import (
     encode,
     seal,
 )
+from protocol.wire.trace import HeardFrame
 from tests.plant_server.plant import (
     ANKLE,
     HIP,
@@ -453,3 +454,49 @@ def test_sides_are_recorded_when_they_change() -> None:
     lockstep.remove(KNEE, "died")
     assert events_of(finish_tick(lockstep), "sides") == []
     assert events_of(run_tick(lockstep), "sides") == [[[[ANKLE], [HIP]]]]
+
+
+def test_a_scheduled_midway_unplug_removes_only_its_board_after_the_tick_has_opened() -> None:
+    lockstep = plant(events=[(0, MidwayUnplug(KNEE))])
+    lockstep.plant.begin()
+    lockstep.remove(KNEE, "unplugged")
+    lockstep.remove(HIP, "died")
+    assert lockstep.plant.roster.incarnations == [1, 1, 0]
+    assert [board for board, _ in lockstep.open()] == [ANKLE]
+    assert lockstep.plant.roster.incarnations == [1, 0, 0]
+    assert MidwayDeparture(KNEE, "unplugged") in finish_tick(lockstep).events
+
+
+def test_a_resumed_tick_awaits_only_present_boards_without_a_reply() -> None:
+    lockstep = plant(present=(ANKLE, KNEE))
+    observations = [lockstep.plant.observation(board) for board in (ANKLE, KNEE)]
+    lockstep.resume([*observations, b""], [answer(0, 3.0), None, b""])
+    assert lockstep.waiting_for == [KNEE]
+    assert lockstep.observation(KNEE) == observations[KNEE]
+    assert finish_tick(lockstep, 0.0, 4.0).torques_nm == (3.0, 4.0, 0.0)
+    assert not lockstep.plant.rejected
+
+
+def test_only_a_valid_first_reply_is_awaited() -> None:
+    lockstep = plant()
+    open_tick(lockstep)
+    assert not lockstep.is_awaited(ANKLE, answer(1))
+    assert lockstep.is_awaited(ANKLE, answer(0))
+    assert reply(lockstep, ANKLE)
+    assert not lockstep.is_awaited(ANKLE, answer(0))
+    assert lockstep.plant.rejected == {Reason.TICK: 1}
+
+
+def test_a_forwarded_frame_must_belong_to_this_run() -> None:
+    lockstep = plant()
+    assert lockstep.take_trace(KNEE, encode(HeardFrame(RUN, 1, HIP, b"frame")))
+    assert not lockstep.take_trace(KNEE, encode(HeardFrame(OTHER_RUN, 1, HIP, b"frame")))
+    assert lockstep.plant.telemetry.rejected[KNEE] == {Reason.RUN: 1}
+
+
+def test_the_last_line_has_a_hint_after_divergence_and_no_time_after_a_stop() -> None:
+    outcome = plant().plant.outcome(0.0, "stopped")._replace(tick=250)
+    assert last_line(outcome, 0.001) == "stopped"
+    line = last_line(outcome._replace(ending="diverged"), 0.001)
+    assert "0.25 s" in line
+    assert "run.substeps" in line

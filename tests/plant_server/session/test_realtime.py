@@ -8,19 +8,35 @@ import pytest
 from decmesh.scenario.load import load
 from plant_server.session.config import plant_config
 from plant_server.session.plant import Plant
+from plant_server.session.plugs import Plugs
+from plant_server.session.queued import QueuedState
 from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.record import TickRecord
+from plant_server.session.status import status
+from plant_server.session.watch import PlantWatch
 from protocol.robot.events import (
+    BoardFault,
     Departure,
     EnergyLoss,
+    EventError,
     FreshTorque,
+    Plug,
     ReferenceChange,
     Sides,
     StaleTorque,
 )
 from protocol.robot.hardware import ClockSpec
 from protocol.robot.states import State
-from protocol.wire.frames import NO_EPOCH, LinkUse, Observation, Reason, TorqueFrame, decode, encode
+from protocol.wire.frames import (
+    NO_EPOCH,
+    Fault,
+    LinkUse,
+    Observation,
+    Reason,
+    TorqueFrame,
+    decode,
+    encode,
+)
 from protocol.wire.trace import Mark, TakenFrames, TickTrace
 from protocol.wire.trace_differences import TraceWriter
 
@@ -255,3 +271,51 @@ def test_a_frame_that_expired_on_arrival_does_not_release_the_brake() -> None:
     replayed.assume_expired(1)
     for _ in range(3):
         assert run_tick(live)[1] == run_tick(replayed)[1]
+
+
+def test_an_absent_board_can_only_die() -> None:
+    driver = make_driver(admitted=())
+    driver.remove(0, "unplugged")
+    driver.remove(1, "died")
+    assert driver.plant.events == [Departure(1, "died")]
+
+
+def test_only_a_valid_newer_torque_is_awaited() -> None:
+    driver = make_driver()
+    tick, ahead = driver.plant.tick, driver.cadence.ahead_ticks_max
+    assert driver.is_awaited(1, torque(1, tick, 1.0))
+    assert driver.receive_torque(1, torque(1, tick, 1.0))
+    offsets = -1, 0, 1, ahead, ahead + 1
+    assert [n for n in offsets if driver.is_awaited(1, torque(1, tick + n, 1.0))] == [1, ahead]
+    assert driver.plant.rejected == {Reason.TICK: 1}
+
+
+def test_a_fault_report_may_be_of_any_tick() -> None:
+    driver = make_driver()
+    assert driver.report(1, encode(Fault(RUN, 1, 77, 4, 0, 1, "no vote"))) == (4, "no vote")
+    assert driver.plant.events[-1] == BoardFault(1, 4, "no vote")
+
+
+def test_a_board_cannot_be_unplugged_before_it_has_enrolled() -> None:
+    plant = make_driver(admitted=(0,)).plant
+    plugs = Plugs(list(plant.config.joints))
+    plugs.begin(1, "plug", 0.0)
+    plant.command_queue.add(0, Plug(2))
+    queued = QueuedState(plant, plugs, 0)
+    queued.check_unplug(0)
+    for board in (1, 2):
+        with pytest.raises(EventError, match=f"{plugs.joints[board]} .*starting"):
+            queued.check_unplug(board)
+
+
+def test_the_status_has_the_rate_and_the_torque_age_of_each_board() -> None:
+    driver = make_driver()
+    for board, age in [(0, 20), (1, 21)]:
+        driver.receive_torque(board, torque(board, driver.plant.tick - age, 1.0))
+    run_tick(driver)
+    rows = status(driver, PlantWatch(list(driver.plant.config.joints))).realtime
+    assert [(row.rate_hz, row.torque_age_ticks, row.stale_ticks, row.stale) for row in rows] == [
+        (500.0, 21, 0, False),
+        (1000.0, 22, 1, True),
+        (250.0, None, 0, False),
+    ]

@@ -3,6 +3,7 @@
 import pytest
 
 from plant_server.session.roster import Roster
+from protocol.robot.body_changes import SegmentOrder
 from protocol.robot.events import (
     ANY,
     PERFECT,
@@ -171,3 +172,13 @@ def test_sides_of_a_network_that_branches() -> None:
     assert members.sides() == [[leg, trunk, right], [left, elbow]]
     members.remove(trunk)
     assert members.sides() == [[leg], [left, elbow], [right]]
+
+
+def test_a_new_board_gets_a_changed_segment_unless_it_boots_with_it() -> None:
+    members, heavier = roster(), Segment(12.0, 0.5, 0.25, 0.2)
+    members.refit(KNEE, heavier)
+    members.install(HIP, heavier, 0.1)
+    members.admit(KNEE, 2)
+    members.admit(HIP, 2)
+    assert drain_commands(members, KNEE) == [SegmentOrder(12.0, 0.5, 0.25, 0.2)]
+    assert drain_commands(members, HIP) == []

@@ -12,9 +12,13 @@ from decmesh.scenario.load import load
 from decmesh.scenario.module_file import read_module
 from decmesh.scenario.schema.board_tables import SensorTable
 from module_agent.assembly import build_board
+from plant_server.session.config import plant_config
 from plant_server.session.module_offers import ModuleOffers
-from protocol.robot.body_changes import Refit
-from protocol.robot.events import EventError, values_of
+from plant_server.session.plant import Plant
+from plant_server.session.socket_rules import SocketPlan
+from protocol.robot.body_changes import Load, Refit, Swap
+from protocol.robot.events import EventError, MotorFault, Plug, Unplug, values_of
+from protocol.robot.hardware import UnattendedJoint
 from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.scenario import ScenarioError
 from protocol.wire.control_requests import (
@@ -196,3 +200,87 @@ def test_the_longest_module_fits_into_a_request():
     line = read_module(MAST | {"sensors": sensors, "servo": servo, "actuator": actuator}, 1.0)
     request = json.dumps(values_of(Attach(NECK, line)), separators=(",", ":"))
     assert decode_control_request(encode_control_request(request, NUMBER_MAX)).request == request
+
+
+def empty_socket_plant():
+    return Plant(plant_config(load("add-module", ["event=[]"])), run_id=1)
+
+
+def test_only_a_board_for_a_socket_needs_to_offer_a_module():
+    offers = ModuleOffers(empty_socket_plant())
+    assert offers.objection(0, b"") is None
+    assert offers.prepare(0)
+    assert not offers.prepare(NECK)
+    assert not offers.differs(NECK)
+
+
+def test_an_offer_must_match_the_attached_module_or_else_the_scheduled_one():
+    plant = empty_socket_plant()
+    offers = ModuleOffers(plant)
+    head, mast = (read_module(module, 1.0) for module in ("head", MAST))
+    assert offers.objection(NECK, head.encode()) is None
+    plant.command_queue.add(50, Attach(NECK, mast))
+    assert not offers.prepare(NECK)
+    assert "mast" in offers.objection(NECK, head.encode())
+    assert "unplug" not in offers.objection(NECK, head.encode())
+    assert offers.objection(NECK, mast.encode()) is None
+    plant.apply_command(Attach(NECK, head))
+    assert offers.differs(NECK)
+    assert "unplug neck" in offers.objection(NECK, mast.encode())
+    assert offers.objection(NECK, head.encode()) is None
+    assert not offers.differs(NECK)
+    plant.events.clear()
+    assert offers.prepare(NECK)
+    assert plant.events == []
+
+
+@pytest.mark.parametrize("order", [Load(NECK, 1.0, 0.0, 0.0), MotorFault(NECK, "stuck", 0.0, 0)])
+def test_a_command_for_an_empty_socket_is_rejected_or_has_no_effect(order):
+    plant = empty_socket_plant()
+    with pytest.raises(ModuleError, match="neck is an empty socket"):
+        plant.sockets.check(order)
+    plant.sockets.check(order, after=[Attach(NECK, read_module("head", 1.0))])
+    assert plant.apply_command(order) is None
+    plant.actuators.faults.update(0)
+    assert plant.events == [order]
+    assert not plant.actuators.faults.applying
+
+
+def test_a_module_needs_a_socket_and_can_be_neither_swapped_nor_unloaded_below_zero():
+    plant, head = empty_socket_plant(), read_module("head", 1.0)
+    plant.apply_command(Attach(NECK, head))
+    for order, text in [
+        (Attach(2, head), "hip is not a socket.*neck"),
+        (Swap(NECK, 1.0, 0.2, 0.1, 0.01), "neck is a socket"),
+        (Load(NECK, -9.0, 0.1, 0.0), f"^{plant.config.segment_names[NECK]}: "),
+    ]:
+        with pytest.raises(ModuleError, match=text):
+            plant.sockets.check(order)
+
+
+def test_a_module_that_needs_more_substeps_leaves_the_plan_unchanged():
+    config = empty_socket_plant().config
+    config = config._replace(
+        unattended=(*config.unattended[:NECK], UnattendedJoint("passive", 1e7, 0.0))
+    )
+    plan = SocketPlan(config, {}, config.segment_specs, {})
+    with pytest.raises(ModuleError, match="substeps"):
+        plan.apply(Attach(NECK, read_module("head", 1.0)))
+    assert plan.modules == plan.latest == {}
+
+
+def test_a_detached_module_takes_its_mass_and_motor_fault_and_a_plug_brings_it_back():
+    plant = empty_socket_plant()
+    plant.apply_command(Attach(NECK, read_module("head", 1.0)))
+    plant.admit(NECK, 1)
+    plant.remove(NECK, "died", midway=False)
+    assert plant.body.chain.mass_kg == 54.0
+    plant.admit(NECK, 2)
+    plant.apply_command(MotorFault(NECK, "stuck", 0.0, 0))
+    plant.remove(NECK, "unplugged", midway=False)
+    assert plant.body.chain.mass_kg == pytest.approx(50.0)
+    assert plant.apply_command(Plug(NECK)) == Plug(NECK)
+    plant.actuators.faults.update(0)
+    assert (plant.body.chain.mass_kg, plant.actuators.faults.applying) == (54.0, {})
+    plant.apply_command(Unplug(NECK))
+    assert plant.sockets.is_empty(NECK)

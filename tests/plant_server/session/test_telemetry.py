@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from plant_server.session.telemetry import Telemetry
 from protocol.robot.states import COUNTERS, Counters, FaultCode, State
 from protocol.wire.frames import FAULT_PARTS_MAX, Fault, Reason, encode
 from tests.plant_server.plant import (
@@ -119,3 +120,12 @@ def test_a_joint_stays_undriven_if_its_new_board_fails_at_once() -> None:
     reply(lockstep, HIP, 0.0, State.FAULT)
     finish_tick(lockstep)
     assert [joint.joint for joint in lockstep.plant.outcome(0.0).undriven] == []
+
+
+def test_buffered_and_batched_frames_count_once_and_in_order() -> None:
+    telemetry = Telemetry(1)
+    telemetry.add(0, torque_frame(0))
+    telemetry.read_buffered()
+    telemetry.add(0, torque_frame(1)._replace(counted=5))
+    telemetry.extend(0, [torque_frame(2)._replace(counted=7)])
+    assert (telemetry.consumed_frames(0, 0), telemetry.counters(0)[0]) == (3, 7)

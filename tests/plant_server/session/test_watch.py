@@ -82,3 +82,12 @@ def test_floods_are_detected_from_rejections_by_the_plant_and_by_boards() -> Non
     assert {tuple(flood.values()) for flood in get_status(lockstep, watch)["storms"]} == expected
     assert watch.detect_floods(12.0, lockstep.plant) == []
     assert get_status(lockstep, watch)["storms"] == []
+
+
+def test_a_flood_is_logged_with_its_origin() -> None:
+    lockstep, watch, lines = plant(), PlantWatch(list(JOINTS)), list[str]()
+    watch.log_floods(10.0, lockstep.plant, lines.append)
+    lockstep.plant.telemetry.rejected[HIP][Reason.CORRUPT] = 2000
+    watch.log_floods(11.0, lockstep.plant, lines.append)
+    (line,) = lines
+    assert "frames of hip" in line
