@@ -3,9 +3,11 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
+from decmesh.scenario.module_file import read_module
 from plant_server.session.command_queue import CommandQueue
 from protocol.robot import events
-from protocol.robot.events import Plug, Push, Unplug
+from protocol.robot.events import MidwayUnplug, Plug, Push, Ready, Unplug
+from protocol.robot.modules import Attach
 
 Entries = list[tuple[int, events.Scheduled]]
 
@@ -82,3 +84,21 @@ def test_a_busy_board_keeps_its_commands_in_order_and_delays_no_others() -> None
     queue = CommandQueue([(0, own), (0, Unplug(3)), (0, Plug(3)), (0, own), (0, other)])
     assert [queue.due(tick, {3}) for tick in range(3)] == [own, other, None]
     assert [queue.due(tick) for tick in range(3, 7)] == [Unplug(3), Plug(3), own, None]
+
+
+def test_only_a_due_midway_unplug_shares_a_tick() -> None:
+    queue = CommandQueue([(5, MidwayUnplug(1))])
+    assert [queue.continues(tick) for tick in (4, 5, 6)] == [False, True, True]
+    assert not CommandQueue([(5, Unplug(1))]).continues(5)
+
+
+def test_a_long_start_up_is_found_after_a_shorter_one_has_begun() -> None:
+    queue = CommandQueue([(30, Ready(0)), (10, Ready(1))])
+    assert [queue.expects_plug(board) for board in range(3)] == [True, True, False]
+
+
+def test_a_scheduled_module_belongs_to_its_socket() -> None:
+    head = read_module("head", 1.0)
+    queue = CommandQueue([(5, Attach(4, head))])
+    assert (queue.next_module(3), queue.next_module(4)) == (None, head)
+    assert (queue.expects_plug(3), queue.expects_plug(4)) == (False, True)

@@ -17,7 +17,7 @@ from protocol.wire.enrolment import (
     encode_enrolment,
 )
 from protocol.wire.frames import VERSION
-from protocol.wire.wire_features import required_features
+from protocol.wire.wire_features import FAILSAFE_BITS_BY_RULES, required_features
 
 DIGEST, OTHER = b"\x11" * 32, b"\x22" * 32
 RUN = run_id(DIGEST)
@@ -288,3 +288,26 @@ def test_an_unsuitable_module_is_the_last_check_and_takes_no_joint() -> None:
     assert (subject.enrolled, subject.absent) == ({HIP}, ["ankle", "knee"])
     subject.evict(HIP)
     assert (subject.enrolled, subject.absent) == (set(), JOINTS)
+
+
+def test_a_board_is_not_linked_until_it_knows_the_new_run_id() -> None:
+    subject = enrolment()
+    subject.decide(request(ANKLE))
+    subject.decide(request(HIP, former_run=RUN))
+    assert (subject.linked(ANKLE), subject.linked(HIP)) == (False, True)
+    subject.decide(request(ANKLE))
+    assert subject.linked(ANKLE)
+
+
+@pytest.mark.parametrize("rules", [1, 2, 3, 4])
+def test_the_digest_of_earlier_rules_suits_only_a_board_without_later_ones(rules: int) -> None:
+    subject = Enrolment(
+        rig="robot",
+        joints=JOINTS,
+        adjacency=in_line(3).adjacency,
+        digest=DIGEST,
+        earlier_rules={OTHER: 2},
+    )
+    earlier = request(KNEE)._replace(scenario_digest=OTHER, features=FAILSAFE_BITS_BY_RULES[rules])
+    expected = EnrolmentVerdict.ACCEPTED if rules <= 2 else EnrolmentVerdict.OTHER_SCENARIO
+    assert subject.decide(earlier).verdict == expected

@@ -20,8 +20,10 @@ from protocol.wire.frames import (
     LinkFrame,
     LinkUse,
     Neighbour,
+    Observation,
     Reason,
     TorqueFrame,
+    decode,
     encode,
     seal,
 )
@@ -500,3 +502,10 @@ def test_the_last_line_has_a_hint_after_divergence_and_no_time_after_a_stop() ->
     line = last_line(outcome._replace(ending="diverged"), 0.001)
     assert "0.25 s" in line
     assert "run.substeps" in line
+
+
+def test_a_waiver_does_not_complete_a_tick_of_a_new_board() -> None:
+    lockstep = plant()
+    open_tick(lockstep)
+    observation = decode(Observation, lockstep.waive_frame(KNEE, ANKLE))
+    assert observation.neighbours == (Neighbour(1, NO_TICK, 0),)

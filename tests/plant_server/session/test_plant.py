@@ -22,10 +22,12 @@ from protocol.robot.events import (
     ReferenceOrder,
     encode_board_command,
 )
+from protocol.robot.failsafe import FailsafeSettings
 from protocol.robot.hardware import FootSpec
 from protocol.robot.scenario import ScenarioEvent
-from protocol.wire.frames import Observation, Reason, decode, encode
+from protocol.wire.frames import FRAME_BYTES_MAX, Observation, Reason, decode, encode
 from protocol.wire.user_frames import FrameLimits, UserFrame
+from tests.decmesh.emulation import needs_mujoco
 from tests.plant_server.plant import (
     ANKLE,
     HIP,
@@ -140,3 +142,49 @@ def test_tipping_is_recorded_when_it_starts_and_when_it_ends():
     lockstep = plant(foot=FootSpec(ahead_m=0.1, behind_m=0.1), initial_angles_rad=(0.0,) * 3)
     records = [run_tick(lockstep, ankle_nm, 0.0, 0.0) for ankle_nm in (0.0, 50.0, 50.0, 0.0)]
     assert [events_of(record, "tipping") for record in records] == [[], [[True]], [], [[False]]]
+
+
+def test_a_command_gets_only_the_space_beside_the_bus_masks():
+    subject = plant().plant
+    subject.bus = Mock(delivered_to=lambda _: (0, 0))
+    subject.roster.command_for = Mock(return_value=b"")
+    size = len(subject.observation(KNEE))
+    subject.roster.command_for.assert_called_once_with(KNEE, FRAME_BYTES_MAX - size)
+
+
+def test_friction_in_one_joint_holds_only_that_joint():
+    lockstep = plant(friction_nm=(0.0, 100.0, 0.0))
+    run_tick(lockstep)
+    assert [abs(rate) < 1e-9 for rate in lockstep.plant.body.rates_rad_s] == [False, True, False]
+
+
+def test_an_admission_restarts_the_sensors_of_its_joint():
+    subject = plant().plant
+    subject.sensors.restart = Mock()
+    subject.admit(KNEE, 2)
+    subject.sensors.restart.assert_called_once_with(KNEE)
+
+
+def test_the_last_tick_checks_for_divergence_also_in_the_native_loop():
+    subject = plant(ticks=5).plant
+    subject.body.check_motion = Mock()
+    progress, joints = subject.export_state()
+    for tick, checks in [(4, 0), (5, 1)]:
+        state = (
+            progress._replace(tick=tick, tipping=True),
+            [joint._replace(completed_tick=tick - 1) for joint in joints],
+        )
+        subject.import_state(*state)
+        assert subject.export_state() == state
+        assert (subject.next_command_tick, subject.body.check_motion.call_count) == (tick, checks)
+
+
+@needs_mujoco
+def test_a_holder_needs_neither_bus_orders_nor_the_failsafe_of_a_leg():
+    wanted, holder = FailsafeSettings(mode="fail-operational", rules=2), 6
+    subject = Plant(plant_config(load("biped"))._replace(failsafe=wanted), run_id=RUN)
+    assert (subject.check_features(holder, 0), subject.events) == (wanted, [])
+    assert subject.check_features(5, 0).mode == "basic"
+    subject.admit(holder, 1)
+    subject.bus, subject.tick = Mock(UserBus, delivered_to=lambda _: ()), 1
+    assert decode(Observation, subject.observation(holder)).command == b""

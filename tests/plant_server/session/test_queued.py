@@ -152,3 +152,10 @@ def test_a_run_that_has_ended_early_rejects_all_orders(order):
     robot.control.ended = True
     assert robot.send(order) == {"refused": "the run has ended at tick 3"}
     assert robot.send(STATUS)["tick"] == 3
+
+
+def test_a_board_whose_process_is_ending_counts_as_unplugged():
+    robot = PausedRobot()
+    robot.control.watch.plugs.begin(KNEE, "unplug", 0.0)
+    assert "knee" in robot.send(Unplug(KNEE))["refused"]
+    assert robot.send(Plug(KNEE)) == {"tick": 1}

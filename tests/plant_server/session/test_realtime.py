@@ -319,3 +319,12 @@ def test_the_status_has_the_rate_and_the_torque_age_of_each_board() -> None:
         (1000.0, 22, 1, True),
         (250.0, None, 0, False),
     ]
+
+
+def test_an_assumed_expiry_ends_with_its_board() -> None:
+    driver = make_driver()
+    driver.assume_expired(0)
+    driver.assume_expired(1)
+    driver.remove(1, "died")
+    run_tick(driver)
+    assert driver.stale_ticks == [1, 0, 0]

@@ -3,6 +3,7 @@
 import pytest
 
 from plant_server.session.roster import Roster
+from protocol.robot.biped import LEGS
 from protocol.robot.body_changes import SegmentOrder
 from protocol.robot.events import (
     ANY,
@@ -16,6 +17,7 @@ from protocol.robot.events import (
     ReferenceChange,
     ReferenceOrder,
     decode_board_command,
+    encode_board_command,
 )
 from protocol.robot.hardware import Segment
 from protocol.robot.structure import in_line
@@ -182,3 +184,36 @@ def test_a_new_board_gets_a_changed_segment_unless_it_boots_with_it() -> None:
     members.admit(HIP, 2)
     assert drain_commands(members, KNEE) == [SegmentOrder(12.0, 0.5, 0.25, 0.2)]
     assert drain_commands(members, HIP) == []
+
+
+def test_a_broadcast_connects_the_boards_on_both_sides_of_an_absent_one() -> None:
+    members = Roster(
+        in_line(3).adjacency, {}, [0.0] * 3, [SEGMENT] * 3, passes_absent=frozenset({KNEE})
+    )
+    assert members.sides() == []
+    members.admit(ANKLE, 1)
+    members.admit(HIP, 1)
+    assert members.sides() == [[ANKLE, HIP]]
+
+
+def test_a_change_of_two_links_out_of_three_takes_two_orders() -> None:
+    members = Roster(((1, 2, 3), (0,), (0,), (0,)), {}, [0.0] * 4, [SEGMENT] * 4)
+    members.admit(0, 1)
+    members.change(LinkChange(((1, 0), (3, 0)), {"cut": 1.0}))
+    assert drain_commands(members, 0) == [LinkOrder(1, CUT), LinkOrder(3, CUT)]
+
+
+def test_a_command_that_does_not_fit_stays_queued() -> None:
+    members, order = roster(), encode_board_command(ReferenceOrder(0.1))
+    members.set_reference(ReferenceChange(KNEE, 0.1))
+    assert members.command_for(KNEE, len(order) - 1) == b""
+    assert not members.is_quiet
+    assert members.command_for(KNEE, len(order)) == order
+    assert members.is_quiet
+
+
+def test_each_leg_is_a_side_of_its_own_and_a_holder_is_in_none() -> None:
+    members = Roster(in_line(7).adjacency, {}, [0.0] * 7, [SEGMENT] * 7, LEGS)
+    for board in range(7):
+        members.admit(board, 1)
+    assert members.sides() == [[0, 1, 2], [3, 4, 5]]

@@ -284,3 +284,11 @@ def test_a_detached_module_takes_its_mass_and_motor_fault_and_a_plug_brings_it_b
     assert (plant.body.chain.mass_kg, plant.actuators.faults.applying) == (54.0, {})
     plant.apply_command(Unplug(NECK))
     assert plant.sockets.is_empty(NECK)
+
+
+def test_a_module_is_not_driven_at_its_admission_even_in_the_first_tick():
+    plant = empty_socket_plant()
+    plant.apply_command(Attach(NECK, read_module("head", 1.0)))
+    plant.admit(NECK, 1)
+    _, joints = plant.export_state()
+    assert not joints[NECK].driven

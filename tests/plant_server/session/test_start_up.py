@@ -74,3 +74,10 @@ def test_the_run_continues_during_start_up_and_records_ready() -> None:
 def test_the_initial_boards_have_no_start_up_time() -> None:
     lockstep = plant(sensor_specs=(EXACT,) * 3, clock_specs=(SLOW,) * 3)
     assert all(run_tick(lockstep).answers)
+
+
+def test_a_plug_of_a_present_board_begins_no_start_up() -> None:
+    subject = replugged_plant(SLOW).plant
+    subject.admit(KNEE, 2)
+    assert subject.apply_command(Plug(KNEE)) == Plug(KNEE)
+    assert not subject.start_up.is_starting(KNEE)

@@ -129,3 +129,11 @@ def test_buffered_and_batched_frames_count_once_and_in_order() -> None:
     telemetry.add(0, torque_frame(1)._replace(counted=5))
     telemetry.extend(0, [torque_frame(2)._replace(counted=7)])
     assert (telemetry.consumed_frames(0, 0), telemetry.counters(0)[0]) == (3, 7)
+
+
+def test_an_unfinished_report_does_not_block_that_of_the_next_incarnation() -> None:
+    telemetry = Telemetry(1)
+    old, new = encode(Fault(RUN, 1, 0, 4, 0, 2, "old")), encode(Fault(RUN, 2, 9, 4, 0, 1, "new"))
+    assert telemetry.report(0, old, run_id=RUN, incarnation=1, tick=0) is None
+    telemetry.reset(0)
+    assert telemetry.report(0, new, run_id=RUN, incarnation=2, tick=9) == (4, "new")

@@ -116,3 +116,11 @@ def test_a_read_only_client_cannot_stop_the_run():
     assert not control.stop_requested
     assert send(control, StopOrder()) == {"tick": 0}
     assert control.stop_requested
+
+
+@pytest.mark.parametrize(("tick", "remains"), [(4, False), (5, True)])
+def test_only_an_earlier_command_cancels_the_end_of_an_unplug(tick, remains):
+    control = make_control()
+    control.timed_faults.schedule_end(Plug(KNEE), 5)
+    control.timed_faults.cancel_plug(KNEE, tick)
+    assert control.driver.plant.command_queue.contains(Plug(KNEE)) == remains

@@ -3,13 +3,14 @@
 import random
 from collections import Counter
 from math import sqrt
+from unittest.mock import Mock
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from module_agent.firmware.config import ElectionConfig
-from module_agent.firmware.controller import Candidate
+from module_agent.firmware.controller import Candidate, Vote
 from module_agent.firmware.election.epochs import Election, Gossip, ReceivedGossip
 from module_agent.firmware.election.max_consensus import MaxConsensus
 from module_agent.firmware.links.link_model import LinkModel
@@ -22,8 +23,10 @@ from protocol.robot.events import (
     ReferenceOrder,
     encode_board_command,
 )
+from protocol.robot.states import State
 from protocol.robot.structure import in_line
 from protocol.wire.frames import NO_TICK, LinkFrame, Neighbour, encode
+from protocol.wire.trace import Mark
 from tests.module_agent.robot import (
     DELAY_TICKS,
     PERIOD_TICKS,
@@ -400,3 +403,73 @@ def test_a_board_that_fails_in_mid_epoch_forwards_its_best_and_does_not_win() ->
     for tick in (1, 2, 3):
         knee.tick(tick, 0.0, [received(0, 0.5)], [0])
     assert (knee.sent.best, knee.enabled) == ((1.0, 1), False)
+
+
+@pytest.mark.parametrize(
+    ("rounds", "gossip", "marks", "incomplete"),
+    [
+        pytest.param([10], (1, 0, (1.0, 1)), Mark.BEGAN, 0, id="on time"),
+        pytest.param([10, 10], (1, 0, (1.0, 1)), Mark(0), 0, id="same round"),
+        pytest.param([12], (1, 2, (0.5, 0)), Mark.MISSED_EPOCH, 0, id="joins without urgency"),
+        pytest.param([13], (0, 3, (1.0, 1)), Mark.MISSED_EPOCH, 0, id="too late"),
+        pytest.param([10, 13], (1, 3, (1.0, 1)), Mark.LATCHED, 1, id="missed rounds"),
+        pytest.param([10, 15], (1, 3, (1.0, 1)), Mark.LATCHED, 1, id="missed latch"),
+        pytest.param([10, 13, 14], (1, 3, (1.0, 1)), Mark(0), 1, id="after the latch"),
+    ],
+)
+def test_a_board_catches_up_on_missed_rounds(
+    rounds: list[int], gossip: tuple[object, ...], marks: Mark, incomplete: int
+) -> None:
+    knee = election(keeps_last=False)
+    for round_ in [0, 1, 2, 3, *rounds]:
+        knee.tick(round_, 1.0, [received(0, 0.5, round_ // PERIOD)], [0])
+    assert (knee.gossip[:3], knee.marks, knee.incomplete_epochs) == (gossip, marks, incomplete)
+
+
+def test_missed_rounds_are_not_repeated_after_a_rule_has_failed() -> None:
+    knee = election(keeps_last=False, rounds=5)
+    knee.rule = Mock()
+    knee.rule.vote.side_effect = [*[Vote(Candidate(1.0, 1), enabled=True)] * 2, KeyError]
+    knee.tick(0, 1.0, [], [])
+    with pytest.raises(KeyError):
+        knee.tick(3, 1.0, [], [])
+    knee.relay(board_config(1))
+    knee.tick(3, 0.0, [], [])
+    assert knee.gossip.round == 3
+
+
+def test_a_rule_gets_one_message_per_round_and_link_and_none_for_silence() -> None:
+    knee = election(keeps_last=False)
+    knee.rule, knee.board_state = Mock(wraps=knee.rule), State.SAFE
+    silent = ReceivedGossip(2, Gossip(0, 0, Candidate(0.0, 0), silent=True))
+    knee.tick(0, 1.0, [received(0, 9.0)], [])
+    knee.tick(0, 1.0, [received(0, 0.3, round_=1), received(1, 0.2)], [])
+    knee.tick(1, 1.0, [received(1, 0.2), silent, received(0, 0.1)], [0, 1, 2])
+    (now,) = knee.rule.vote.call_args.args
+    assert [(each.sender, each.best.urgency) for each in now.messages] == [
+        (0, 0.1),
+        (1, 0.2),
+        (0, 0.3),
+    ]
+    assert {each.urgency for each in now.heard} == {0.1, 0.2, 0.3}
+    assert (now.complete, now.state) == (True, State.SAFE)
+
+
+def test_a_silent_board_reports_its_candidate_only_to_the_plant() -> None:
+    knee, best = election(keeps_last=False), Candidate(1.0, 1)
+    knee.rule = Mock()
+    knee.rule.vote.return_value = Vote(
+        best, enabled=True, speaks=False, payload=(2.0,), estimate=3.0, tolerance=0.5
+    )
+    knee.tick(0, 1.0, [], [])
+    assert knee.sent == Gossip(0, 0, Candidate(0.0, 0), silent=True)
+    assert knee.gossip == Gossip(0, 0, best, silent=True, estimate=3.0, tolerance=0.5)
+
+
+@pytest.mark.parametrize("buffers", [False, True])
+def test_between_elections_only_a_buffering_board_is_due(buffers: bool) -> None:
+    plain = election(keeps_last=False)
+    knee = Election(plain.config, plain.rule, board=1, always_buffers=buffers)
+    for round_ in range(2 * PERIOD):
+        assert knee.due(round_) == (buffers or round_ % PERIOD <= 3)
+        knee.tick(round_, 1.0, [], [])

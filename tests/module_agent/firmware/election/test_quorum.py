@@ -5,7 +5,7 @@ import pytest
 from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.controller import Candidate
 from module_agent.firmware.election.epochs import Gossip, ReceivedGossip
-from module_agent.firmware.election.lease import LeasedElection
+from module_agent.firmware.election.lease import LeasedElection, revokes_repeated_y
 from module_agent.firmware.election.protocols import NodeConfig
 from module_agent.firmware.election.quorum import Quorum, decode_votes, encode_votes
 
@@ -70,3 +70,28 @@ def test_votes_take_one_number_per_24_boards():
     assert encode_votes(votes, 64) == (2.0**23, 1.0, 2.0**15)
     assert decode_votes(encode_votes(votes, 64)) == votes
     assert encode_votes(5, 24) == (5.0,)
+
+
+@pytest.mark.parametrize(("arrives", "candidate", "votes"), [(1, 2, 1.0), (2, 2, 7.0), (3, 0, 1.0)])
+def test_a_board_keeps_its_vote_and_counts_only_those_for_its_candidate(arrives, candidate, votes):
+    election, rival = board_0(), ReceivedGossip(0, Gossip(0, 2, Candidate(2.0, 2), (6.0,)))
+    for round_ in range(ROUNDS + 1):
+        election.tick(round_, 1.0, [rival] * (round_ == arrives), [0])
+        assert bool(election.sent.payload) == (round_ >= ROUNDS // 2)
+    assert (election.sent.best.board, election.sent.payload) == (candidate, (votes,))
+    assert not election.enabled
+
+
+def test_only_a_quorum_election_clears_a_repeated_y_at_the_latch():
+    config = board_0().config
+    assert [tick for tick in range(20) if revokes_repeated_y(config, tick)] == [4, 14]
+    assert not revokes_repeated_y(config._replace(voters=0), ROUNDS)
+    assert not revokes_repeated_y(None, ROUNDS)
+
+
+@pytest.mark.parametrize(("voters", "wins"), [(3, True), (4, False), (0, False)])
+def test_the_majority_is_of_the_voters_and_by_default_of_all_boards(voters, wins):
+    config = ElectionConfig(PERIOD, ROUNDS, keeps_last=False, voters=voters)
+    rule = Quorum(NodeConfig(0, 5, (1,), config))
+    election = LeasedElection(config, rule, neighbours=(1,), always_buffers=True)
+    assert enabled_after(election, range(5), votes=2.0) == [4] * wins

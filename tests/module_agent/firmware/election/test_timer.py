@@ -176,3 +176,25 @@ def test_signals_get_the_plant_tick_instead_of_the_timer():
     signals = SignalBuffer(1)
     SignalStamper(signals).consume(17, 5, [])
     assert signals.slot == 17
+
+
+def test_each_epoch_needs_its_own_first_vote():
+    election = election_of(FREE)
+    for round_ in range(2 * PERIOD):
+        election.tick(round_, 1.0, [ReceivedGossip(0, Gossip(0, 0, Candidate(0.0, 1)))], [0])
+    assert election.incomplete_epochs == 1
+
+
+def test_votes_before_the_timer_starts_are_dropped():
+    election = election_of(GOSSIP)
+    election.tick(NOT_STARTED, 1.0, [ReceivedGossip(0, Gossip(0, 0, Candidate(2.0, 1)))], [0])
+    for round_ in (0, 1):
+        election.tick(round_, 1.0, [], [0])
+    assert election.gossip.best == (1.0, 0)
+
+
+def test_a_timer_latches_only_in_the_last_round():
+    timer = ElectionTimer(FREE, clock(), 0)
+    for tick in range(2 * PERIOD):
+        timer.consume(tick, tick, [])
+        assert timer.latches == (tick % PERIOD == ROUNDS)

@@ -29,6 +29,7 @@ from protocol.wire.frames import (
     TorqueFrame,
     decode,
 )
+from protocol.wire.link_frame import NO_ROLL, Roll
 from tests.module_agent.robot import ROUNDS, config
 
 CADENCE = Cadence((2, 2, 2), 2, 0, ahead_ticks_max=3, age_ticks_max=20, catches_up=False)
@@ -136,3 +137,10 @@ def test_a_long_fault_is_truncated_after_escaping():
     assert [(part.part, part.parts, len(part.text)) for part in parts] == [
         (index, FAULT_PARTS_MAX, FAULT_TEXT_BYTES_MAX) for index in range(FAULT_PARTS_MAX)
     ]
+
+
+def test_each_link_has_its_own_roll():
+    writer, rolls = new_writer(), (NO_ROLL, Roll(9, 0.25, 0.5))
+    payloads = writer.to_neighbours(10, output(writer)._replace(rolls=rolls))
+    frames = [decode(LinkFrame, payload) for payload in payloads]
+    assert tuple((each.roll_tick, each.roll_rad, each.roll_rad_s) for each in frames) == rolls

@@ -10,7 +10,7 @@ from module_agent.firmware.links.inbox import BodyRouter, Inbox, RosterlessServo
 from module_agent.firmware.links.link_model import link_models
 from module_agent.firmware.links.link_receiver import LinkReceiver
 from protocol.robot.bus import BusOrder
-from protocol.robot.events import PERFECT, ReferenceOrder, encode_board_command
+from protocol.robot.events import ANY, PERFECT, LinkOrder, ReferenceOrder, encode_board_command
 from protocol.wire.frames import NO_TICK, Neighbour, Observation, Reason, encode
 from tests.module_agent.robot import config
 
@@ -78,3 +78,17 @@ def test_a_link_without_a_shared_joint_delivers_no_body_data(changes):
     BodyRouter(body_handlers(config(1, **changes), view)).consume(1, 1, [(0, FRAME), (1, FRAME)])
     view.receive_from_below.assert_not_called()
     view.receive_from_above.assert_called_once_with(FRAME, branch=0)
+
+
+def test_each_child_has_its_own_branch():
+    view = Mock()
+    handlers = body_handlers(config(1, neighbours=(0, 2, 4), above=(2, 3, 4)), view)
+    handlers[2](FRAME)
+    view.receive_from_above.assert_called_once_with(FRAME, branch=1)
+
+
+@pytest.mark.parametrize(("sender", "cuts"), [(0, [1, 0]), (1, [0, 0]), (2, [0, 1]), (ANY, [1, 1])])
+def test_a_link_order_addresses_one_sender_or_all(sender, cuts):
+    inbox = knee_inbox()
+    inbox.apply_link_order(LinkOrder(sender, PERFECT._replace(cut=1.0)))
+    assert [receiver.link.parameters.cut for receiver in inbox.receivers] == cuts
