@@ -3,11 +3,14 @@
 import ctypes
 import struct
 import subprocess
+from contextlib import suppress
 from math import inf, nan, nextafter
+from pathlib import Path
 from random import Random
 
 import pytest
 
+from protocol.wire.copies import split_copies
 from protocol.wire.frames import (
     LONG_FRAME_BYTES_MAX,
     NO_TICK,
@@ -21,7 +24,8 @@ from protocol.wire.frames import (
     seal,
 )
 from protocol.wire.link_frame import COPIES_BYTES_MAX
-from tests.module_agent.c_board import SOURCES, needs_compiler
+from tests.module_agent.c_board import SANITIZED, SOURCES, needs_compiler
+from tests.protocol.wire.ring_vectors import FRAMES, damaged_frames
 from tests.protocol.wire.test_compact import frame_of
 from tests.protocol.wire.test_link_frame import DOWN, ELECTIONS, UP
 from tests.protocol.wire.test_vectors import vectors
@@ -138,3 +142,26 @@ def test_frames_with_copies_get_the_same_result(in_c):
 )
 def test_invalid_optional_fields_are_out_of_range(in_c, values):
     assert in_c(encode(DOWN._replace(**values)), compact=False)[0] is Reason.RANGE
+
+
+def copy_numbers(frame):
+    with suppress(ProtocolError):
+        for header, copy in split_copies(frame.copies, frame.tick, compact=True):
+            yield from (*header, *struct.unpack_from(f"<{header.values}e", copy, 6))
+
+
+@pytest.mark.slow
+def test_valid_and_damaged_frames_of_a_ring_get_the_same_result_under_the_sanitizers(tmp_path):
+    files = [SOURCES / name for name in ("compact.c", "frames.c", "msgpack.c")]
+    files.append(Path(__file__).with_name("ring_decoder.c"))
+    program, payloads = tmp_path / "decoder", [*FRAMES, *damaged_frames(20_000)]
+    subprocess.run(["cc", *SANITIZED, f"-I{SOURCES}", *files, "-o", program, "-lm"], check=True)
+    stream = b"".join(struct.pack("H", len(payload)) + payload for payload in payloads)
+    lines = subprocess.check_output([program], input=stream).decode().splitlines()
+    for payload, (code, *words) in zip(payloads, map(str.split, lines), strict=True):
+        reason, encoded = in_python(payload, compact=True)
+        assert REASONS[int(code)] == reason, payload.hex()
+        if reason is None:
+            assert words[0] == encoded.hex()
+            expected = copy_numbers(receive(LinkFrame, payload)[0])
+            assert repr([*map(float, words[1:])]) == repr([*map(float, expected)]), payload.hex()
