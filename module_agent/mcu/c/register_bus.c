@@ -1,7 +1,7 @@
 /* Routes the accesses to memory-mapped registers. Each becomes an access to one aligned word. */
 #include "processor.h"
 
-enum { BOARD_BYTES = 0x1000 };
+enum { BOARD_BYTES = 0x1000, PUSH_BYTES_MAX = 128 };
 
 static bool is_system(uint32_t address) { return address - SYSTEM_START < SYSTEM_BYTES; }
 
@@ -37,6 +37,11 @@ static uint32_t read_system(processor_t *cpu, uint32_t address) {
 
 static bool is_in_sram_space(uint32_t address) { return address >> 29 == 1; }
 
+/* A push writes before it moves the stack pointer, which therefore does not show the overflow. */
+static bool is_push_below_sram(processor_t *cpu, uint32_t address) {
+  return is_in_sram_space(address + PUSH_BYTES_MAX) && get(cpu, CPU_SP) - address <= PUSH_BYTES_MAX;
+}
+
 static uint32_t read_word(processor_t *cpu, uint32_t address) {
   const uint32_t *memory = (uint32_t *)memory_at(cpu, address, 4);
   if (memory)
@@ -67,6 +72,8 @@ static void write_word(processor_t *cpu, uint32_t address, uint32_t value, uint3
     write_word(cpu, aliased_word(address), value & 1 ? bit : 0, bit);
   } else if (is_in_sram_space(address)) {
     raise_fault(cpu, FAULT_WRITE, address);
+  } else if (is_push_below_sram(cpu, address)) {
+    fail(cpu, "stack overflow (a push to 0x%08x, below the RAM)", address);
   } else {
     vendor_write(cpu, address, value, mask);
   }
