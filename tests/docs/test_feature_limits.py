@@ -94,7 +94,11 @@ LIMITS = {
     "Bus: Keys of another kind of bus": [
         ("extended_ids", "paper", "bus.kind=uart", "bus.extended_ids=true")
     ],
-    "Spare links: Compact frames": [("compact", "ring", COMPACT)],
+    "Spare links on a bus: A shared line": [("bus.per=cable", "can-fd", RING)],
+    "Spare links on a bus: Full frames": [("compact", "ring", "bus.kind=uart")],
+    "Spare links on a bus: `bus.every_ticks`": [
+        ("every_ticks=1", "ring", COMPACT, "bus.kind=uart", "bus.every_ticks=2")
+    ],
     "Spare links: A second cable between two boards, as in a redundant bus": [
         ("already a link", "paper", 'network.spare_links=["ankle-knee"]')
     ],

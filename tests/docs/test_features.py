@@ -5,11 +5,13 @@ processes and a serial chip needs hardware, so their pairs are not run: the test
 scenario and builds the boards' configurations.
 """
 
+import os
 import re
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from itertools import combinations, product
+from random import Random
 from typing import NamedTuple
 
 import pytest
@@ -20,6 +22,7 @@ from module_agent.assembly import build_board
 from module_agent.firmware.config import BoardConfig, ProgramSource, board_config
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.frames import TorqueFrame, decode
+from tests.commands import decmesh
 from tests.decmesh.emulation import needs_emulator, needs_mujoco
 from tests.docs.documents import CHAPTERS, ROOT, blocks, matches, session, text_of
 from tests.module_agent.custom.programs import AGENT
@@ -34,6 +37,7 @@ CHIP = "board.{joint}.mcu.core=cortex-m4f"
 CAN_FD = ("bus.kind=can-fd", "bus.data_bit_rate=10000000", "run.link_frame=compact")
 RS485, UART = ((f"bus.kind={kind}", "bus.bit_rate=25000000") for kind in ("rs485", "uart"))
 """These buses are fast enough for the frames of two legs."""
+PER_CABLE = "bus.per=cable", "run.link_frame=compact"
 
 
 class Feature(NamedTuple):
@@ -218,14 +222,17 @@ def test_table_is_complete_and_symmetric() -> None:
     pairs = product([*ROBOT, "Wireless", *BOARDS], ROBOT | ELECTIONS)
     assert set(CELLS) == {(row, column) for row, column in pairs if row != column}
     for (row, column), cell in CELLS.items():
-        assert cell in {"yes", "no", "not RS-485", "step boards", "your code"}
+        assert cell in {"yes", "no", "not RS-485", "per cable", "your code"}
         assert CELLS.get((column, row), cell) == cell
 
 
 @pytest.mark.parametrize("pair", list(as_parameters(list(CELLS))))
 def test_cell(pair: tuple[str, str]) -> None:
     for bus in (CAN_FD, RS485, UART) if "Bus" in pair else [()]:
-        if CELLS[pair] in ("no", "step boards") or (CELLS[pair], bus) == ("not RS-485", RS485):
+        if CELLS[pair] == "per cable":
+            assert_rejected(pair, bus)
+            assert_supported(pair, [*bus, *PER_CABLE])
+        elif CELLS[pair] == "no" or (CELLS[pair], bus) == ("not RS-485", RS485):
             assert_rejected(pair, bus)
         else:
             assert_supported(pair, bus)
@@ -249,7 +256,7 @@ def test_the_reasons_are_those_of_the_rejected_pairs() -> None:
         for feature, others, _ in read_table("Reasons")[1:]
         for pair in product(named(feature), named(others))
     }
-    rejected = {frozenset(pair) for pair, cell in CELLS.items() if cell not in ("yes", "your code")}
+    rejected = {frozenset(pair) for pair, cell in CELLS.items() if cell in ("no", "not RS-485")}
     assert explained == rejected
 
 
@@ -268,3 +275,48 @@ def test_opening_command_is_rejected_as_shown() -> None:
     result = subprocess.run(argv, capture_output=True, text=True, check=False)
     assert result.returncode == 2
     assert matches(output.text, result.stderr), result.stderr
+
+
+def random_settings(rng: Random) -> list[str]:
+    """Combine any features of the table. Those that exclude most others are drawn less often."""
+    names = [name for name in ROBOT if rng.random() < (0.1 if name == "Realtime" else 0.55)]
+    names += rng.choices([*ELECTIONS], [8, 3, 2, 1, 2])
+    board = rng.choice([name for name in BOARDS if "serial" not in name])
+    source = TEMPLATES / ("two_legs" if "Two legs" in names else "minimal") / "board.c"
+    joints = ["ankle", "knee", "hip"] if board in STEP_BOARDS else ["hip"]
+    placed = [*product(names, [""]), *product([board], joints)]
+    settings = [
+        setting.format(joint=joint, source=source, templates=TEMPLATES)
+        for name, joint in placed
+        for setting in FEATURES[name].settings
+    ]
+    if "Bus" in names:
+        settings += rng.choice([CAN_FD, RS485, UART, ["bus.kind=can"], ["bus.kind=uart"]])
+        settings += PER_CABLE * (rng.random() < 0.85)
+    if "Own timers" in names:
+        settings += [f"election.timer={rng.choice(['free', 'gossip'])}"]
+        settings += [f"board.knee.clock.{rng.choice(['offset_ms=7', 'skew_ppm=-90'])}"]
+    faults = "link.loss=0.2", "link.delay_ms=3", 'event=[{at_s=0.05, do="cut", link="knee-hip"}]'
+    settings += rng.sample([*faults, "failsafe.mode=fail-operational"], 2)
+    return ["run.duration_s=0.25", "election.rounds=auto", *settings]
+
+
+@pytest.mark.slow
+@needs_emulator
+@needs_mujoco
+@pytest.mark.usefixtures("_long_lease")
+@pytest.mark.parametrize("seed", range(int(os.environ.get("DECMESH_FEATURE_SEEDS", "24"))))
+def test_any_combination_is_rejected_or_runs(seed, tmp_path) -> None:
+    settings = random_settings(Random(seed))
+    arguments = ["paper", *(f"--set={setting}" for setting in settings)]
+    check = decmesh("check", *arguments, cwd=tmp_path, timeout_s=400)
+    assert "Traceback" not in check.stderr, settings
+    if check.returncode == 2:  # Each conflict has one line, with its key and a remedy.
+        lines = [line for line in check.stderr.splitlines() if not line.startswith("importing")]
+        assert {bool(re.search(r"\w: .+; \w", line)) for line in lines} == {True}, lines
+        return
+    needs_processes = any("realtime" in each or "hip.command" in each for each in settings)
+    arguments += ["--twin"] * (not needs_processes)
+    run = decmesh("run", *arguments, "--out", "run", cwd=tmp_path, timeout_s=400)
+    assert "Traceback" not in run.stderr, settings
+    assert (tmp_path / "run/run.mcap").exists() or "lacks features" in run.stderr, run.stderr

@@ -114,3 +114,18 @@ def test_zenoh_pico_rejects_an_authenticated_run_before_it_starts(program, tmp_p
     result = decmesh("run", "paper", "--out", str(tmp_path / "run"), "--set", command)
     assert result.returncode == ExitCode.PEER_LOST
     assert "rig.security=open" in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("source", "joints"),
+    [("paper", ["knee", "hip"]), ("biped", ["left_knee", "right_hip", "left_hip_roll"])],
+)
+def test_boards_keep_their_own_time_on_a_ring_with_a_bus(source, joints, program, tmp_path):
+    settings = [
+        *("run.duration_s=0.3", security(program), f"event=[{CUT}]", "run.link_frame=compact"),
+        *("bus.kind=can-fd", "bus.per=cable", 'network.spare_links=["ankle-hip"]'),
+        *("election.timer=gossip", "election.rounds=auto", "board.hip.clock.offset_ms=31"),
+    ]
+    run(tmp_path / "run", source, commands(program, *joints), *settings)
+    code, facts = replayed(tmp_path / "run")
+    assert (code, facts["identical"]) == (ExitCode.OK, True), facts

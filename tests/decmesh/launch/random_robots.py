@@ -19,14 +19,23 @@ PLANAR_EVENTS = ("tilt", "translation", "load")
 
 
 def random_scenario(
-    seed: int, *, legs: int = 1, spare_links: bool = False, own_timers: bool = False
+    seed: int,
+    *,
+    legs: int = 1,
+    spare_links: bool = False,
+    own_timers: bool = False,
+    compact_ring: bool = False,
 ) -> Scenario:
     """Return the first valid scenario of a seed. Many of them fall, as they should."""
     rng, errors = Random(seed), []
     for _ in range(ATTEMPTS):
         tables = random_tables(rng) if legs == 1 else _biped_tables(rng)
-        if spare_links and not add_spare_links(rng, tables, legs):
+        bus = tables.get("bus")
+        if (spare_links or compact_ring) and not add_spare_links(rng, tables, legs):
             continue
+        if compact_ring:
+            tables["run"]["link_frame"] = "compact"
+            tables |= {"bus": bus | {"per": "cable", "every_ticks": 1}} if bus else {}
         if own_timers:
             add_own_timers(rng, tables)
         try:

@@ -3,6 +3,7 @@
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Collection, Sequence
+from itertools import cycle
 from math import ceil
 from operator import add
 from random import Random
@@ -39,26 +40,38 @@ def early_starts(
 
 
 def round_starts(
-    scenario: Scenario, ticks: int, count_max: int, random: Random, *, is_tiled: bool
+    scenario: Scenario,
+    ticks: int,
+    count_max: int,
+    random: Random,
+    *,
+    is_tiled: bool,
+    boards: Collection[int] = (),
 ) -> list[int]:
     """Return ticks in the elections of a whole run, equally many for the opening and each round.
 
     Consecutive elections form groups that have every round once. Their order is random, because
     the leaders can alternate regularly. For faults that are to leave no gap (`is_tiled`), the
     rounds descend instead, so that each fault covers the ticks that the next one vacates.
+
+    Two legs with own timers elect at different times. The ticks are those of the leg with the
+    fault's `boards`. If the fault hits both legs or neither, the legs alternate.
     """
     election = scenario.election
     epochs = ceil(ticks / election.period_ticks)
     timers = TimerForecast(scenario) if election.has_own_timers else None
+    hit = [leg for leg in scenario.legs if any(board in leg for board in boards)]
+    legs = [slice(leg.start, leg.stop) for leg in hit or scenario.legs]
     # The rounds of a late board end later. A lag beyond the rounds fails without any fault.
-    lag_ticks = min(round(np.ptp(timers.opening_ticks(epochs))), election.rounds) if timers else 0
+    lags = (np.ptp(timers.opening_ticks(epochs)[leg]) if timers else 0 for leg in legs)
+    lag_ticks = min(round(max(lags)), election.rounds)
     phases = range(election.rounds + lag_ticks, -1, -1)
     count = min(max(epochs, len(phases)), count_max)
     if not is_tiled:  # With few elections, up to half of the faults try more rounds of each.
         count = max(count, min(epochs * len(phases), count_max // 2))
     openings = [
-        round(timers.opening_ticks(epoch).min()) if timers else epoch * election.period_ticks
-        for epoch in (epochs * i // count for i in range(count))
+        round(timers.opening_ticks(epoch)[leg].min()) if timers else epoch * election.period_ticks
+        for epoch, leg in zip((epochs * i // count for i in range(count)), cycle(legs))
     ]
     groups = []
     for first in range(0, count, len(phases)):

@@ -11,6 +11,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.faulty_elections import drift_reason, unexcused_elections
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.network.timer_forecast import TimerForecast
+from decmesh.scenario.load import load
 from decmesh.tolerance.explanation.hardware_errors import HardwareErrors
 from decmesh.tolerance.plans.start_times import round_starts
 from tests.decmesh import recordings
@@ -86,6 +87,14 @@ def test_claims_start_their_faults_in_the_actual_rounds():
     starts = round_starts(run.trajectory.scenario, 1000, 200, Random(1), is_tiled=False)
     held = map(np.arange, run.epochs.first_tick[:10], run.epochs.latch_tick + 1)
     assert sorted(starts) == np.concatenate(list(held)).tolist()
+
+
+@pytest.mark.parametrize(("boards", "openings"), [((0, 1), {0}), ((4,), {50}), ((), {0, 50})])
+def test_claims_start_their_faults_in_the_rounds_of_their_leg(boards, openings):
+    late = [f"board.right_{joint}.clock.offset_ms=50" for joint in ("ankle", "knee", "hip")]
+    scenario = load("biped", [GOSSIP, "election.rounds=6", *late])
+    starts = round_starts(scenario, 1000, 200, Random(1), is_tiled=False, boards=boards)
+    assert {tick % 100 for tick in starts} == {first + r for first in openings for r in range(7)}
 
 
 def test_explain_removes_an_offset_as_a_whole_number_of_ticks():
