@@ -62,7 +62,19 @@ def plug_timings(run: Trajectory, epochs: Epochs | None) -> list[PlugTiming]:
     return sorted(timings, key=lambda plug: plug.tick)
 
 
-def plug_lines(plugs: list[dict[str, Any]], tick_s: float) -> Iterator[str]:
+def skipped_boot_text(run: Trajectory, plug: PlugTiming) -> str:
+    """Return a clause if a plug's times omit the boot, which only a command simulates; else ""."""
+    board = run.joints.index(plug.joint)
+    clock = run.scenario.boards[board].clock
+    if not (clock.start_up_ticks or clock.start_up_jitter_ticks) or any(
+        tick == plug.tick and isinstance(event, Plug | Attach) and event.board == board
+        for tick, event in run.events
+    ):
+        return ""
+    return "; a restart by hand skips the boot time (clock.start_up_ms)"
+
+
+def plug_lines(plugs: list[dict[str, Any]], run: Trajectory) -> Iterator[str]:
     """Describe a summary's `plugs`, at most `SHOWN_MAX` of them."""
     for plug in (PlugTiming(**entry) for entry in plugs[:SHOWN_MAX]):
         times = {"torque": plug.first_torque_s, "election": plug.first_election_s}
@@ -72,9 +84,10 @@ def plug_lines(plugs: list[dict[str, Any]], tick_s: float) -> Iterator[str]:
         )
         if plug.first_election_s is not None:
             result += f", {delay_text(plug.correct_election_s)}"
+        result += skipped_boot_text(run, plug)
         if plug.rejected is not None:
             result = f"rejected: {plug.rejected}"
-        yield f"{_name(plug)} at {plug.tick * tick_s:.3f} s: {result}"
+        yield f"{_name(plug)} at {plug.tick * run.tick_s:.3f} s: {result}"
     if len(plugs) > SHOWN_MAX:
         yield f"{len(plugs) - SHOWN_MAX} more; see summary.json"
 
