@@ -157,6 +157,7 @@ class Opening:
     severity: Severity
     verdict: str
     origin: str
+    network: str
     warnings: Sequence[str]
     headlines: Sequence[Headline]
     reason: str = ""

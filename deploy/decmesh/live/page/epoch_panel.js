@@ -27,11 +27,10 @@ function describe(message, joints) {
 
 function outcome(epoch, joints) {
   const enabled = joints.filter((_, board) => epoch.enabled[board]);
-  const agreed = epoch.agreed_after === null ? "no agreement" : `agreement after ${plural(epoch.agreed_after, "round")}`;
   const others = [...new Set(epoch.messages.map(({ status }) => status))]
     .filter((status) => !["on time", "received", "broadcast"].includes(status))
     .map((status) => `, ${frames(epoch.messages.filter((one) => one.status === status))} ${status}`);
-  return `${epoch.failed ? "Failed: " : ""}${enabled.join(", ") || "no board"} enabled; ${agreed}; ${plural(frames(epoch.messages), "message")}${others.join("")}`;
+  return `${epoch.failed ? "Failed: " : ""}${enabled.join(", ") || "no board"} enabled; ${epoch.agreement}; ${plural(frames(epoch.messages), "message")}${others.join("")}`;
 }
 
 // Names and results stay in view; only the rounds between them scroll sideways.

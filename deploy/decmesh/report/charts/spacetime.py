@@ -17,6 +17,7 @@ from matplotlib.collections import LineCollection
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 
+from decmesh.metrics.network.election_latency import agreement_text
 from decmesh.metrics.network.link_counts import MISSED
 from decmesh.plots.drawing import INK, PALE, board_colour
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
@@ -24,7 +25,7 @@ from decmesh.plots.legends import add_legend
 from decmesh.plots.text_size import legend_columns, legend_rows, names_width_in, width_in, wrapped
 from decmesh.recording.arrays import LinkHistory, Recording
 from decmesh.recording.delivery_status import DeliveryStatus
-from decmesh.recording.epochs import NOT_KNOWN, Epochs
+from decmesh.recording.epochs import Epochs
 from decmesh.report.delivery import delivery_label
 from decmesh.tabular.columns import (
     Floats,
@@ -115,12 +116,7 @@ def first_lossy_epoch(recording: Recording, epochs: Epochs) -> int:
 def outcome(scene: Scene) -> str:
     """Describe the result of the election."""
     epochs, row = scene.epochs, scene.row
-    rounds = int(epochs.rounds_to_agreement[row])
-    agreed = (
-        "no agreement"
-        if rounds == NOT_KNOWN
-        else f"agreement after {rounds} round{'s' * (rounds != 1)}"
-    )
+    agreed = agreement_text(scene.recording.trajectory, epochs, row)
     enabled = [scene.joints[board] for board in np.flatnonzero(epochs.enabled[row])]
     return f"{agreed}; enabled: {', '.join(enabled) or 'none'}"
 

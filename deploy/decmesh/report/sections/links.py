@@ -167,7 +167,8 @@ def _latency_figures(
         title="Link latency",
         reading=(
             "Percentiles of the time from the start of transmission to arrival, for each "
-            "directed link."
+            "directed link. This measures the host that ran the processes, not the simulated bus "
+            "or link delay."
         ),
     )
 
