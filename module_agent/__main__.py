@@ -15,7 +15,7 @@ from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.process.os_errors import run_main_with_hard_exit
 from protocol.process.scenario_loader import exit_code_of, load, load_module
 from protocol.process.stop_signals import StoppedError, stop_at_end_of_input, stop_on_signals
-from protocol.robot.modules import Module, ModuleError
+from protocol.robot.modules import Module, ModuleError, module_advice
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.enrolment import EnrolmentVerdict
 from protocol.wire.wiring import Rig, rig_of
@@ -76,7 +76,8 @@ def _load_socket_module(scenario: Scenario, joint: str, source: str | None) -> M
     is_socket = scenario.joints.index(joint) in scenario.sockets
     if source is None:
         if is_socket:
-            raise ModuleError(f"{joint} is a socket; add --module FILE, or e.g. --module head")
+            advice = module_advice(board.link for board in scenario.boards)
+            raise ModuleError(f"{joint} is a socket; add a module, {advice}")
         return None
     if not is_socket:
         raise ModuleError(f"{joint} is not a socket; omit --module")

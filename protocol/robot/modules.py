@@ -7,6 +7,7 @@ A module travels as one line of canonical JSON: in the `attach` event, with its 
 and on the command line of its process. Two modules are the same if their lines are equal.
 """
 
+from collections.abc import Iterable
 from typing import Annotated, Literal
 
 import msgspec
@@ -28,6 +29,19 @@ PLACEHOLDER = Segment(mass_kg=1e-6, length_m=1e-4, com_m=1e-4, inertia_kg_m2=1e-
 """The segment of an empty socket. Its mass keeps the mass matrix invertible."""
 MODULE_BYTES_MAX = 1600
 """A module with every key set is shorter; a request with this much fits into one Zenoh batch."""
+PAPER_SEGMENTS = ((10.0, 0.5), (10.0, 0.5), (30.0, 0.5))
+"""The mass in kg and the length in m of each segment of the paper's body."""
+
+
+def module_advice(segments: Iterable[Segment]) -> str:
+    """Advise a module for a body. The built-in one can make any but the paper's chatter."""
+    sizes = tuple((each.mass_kg, each.length_m) for each in segments if each != PLACEHOLDER)
+    if sizes == PAPER_SEGMENTS:
+        return 'e.g. the built-in one with --module head (in an event: module = "head")'
+    return (
+        'with --module FILE (in an event: module = "FILE"); the guide your-robot.md has one for'
+        ' a chain, under "Any number of modules"'
+    )
 
 
 class ModuleError(ValueError):

@@ -15,6 +15,7 @@ from typer.core import TyperCommand, TyperGroup
 
 from decmesh.cli.option_groups import OPTION_GROUPS
 from decmesh.cli.options.repeated_lists import repeated_list_notes
+from decmesh.cli.unknown_names import COMMAND_WORDS, suggested_name
 from protocol.process.streams import one_line
 
 WIDTH_MIN, WIDTH_MAX = 50, 100
@@ -48,6 +49,15 @@ class Command(TyperCommand):
 
 class Group(TyperGroup):
     """A command with subcommands that prints its help in this layout."""
+
+    def resolve_command(self, ctx: Any, args: list[str]) -> Any:
+        """Replace Typer's suggestion for an unknown command, which accepts any similar name."""
+        typed, names = args[0], list(self.commands)
+        if not (typed in names or typed.startswith("-") or ctx.resilient_parsing):
+            name = suggested_name(typed, names, COMMAND_WORDS)
+            advice = f"; use {ctx.command_path} {name}" if name else ""
+            ctx.fail(f"No such command {typed!r}{advice}")
+        return super().resolve_command(ctx, args)
 
     def format_help(self, ctx: Any, formatter: Any) -> None:  # noqa: ARG002 - Typer's call
         """Print the usage, the description and the subcommands."""
