@@ -55,7 +55,7 @@ class Group(TyperGroup):
         typed, names = args[0], list(self.commands)
         if not (typed in names or typed.startswith("-") or ctx.resilient_parsing):
             name = suggested_name(typed, names, COMMAND_WORDS)
-            advice = f"; use {ctx.command_path} {name}" if name else ""
+            advice = f" (did you mean {name!r}?)" if name else ""
             ctx.fail(f"No such command {typed!r}{advice}")
         return super().resolve_command(ctx, args)
 

@@ -18,6 +18,8 @@ COMMAND_WORDS = {
     "live": "watch view",
     "new": "init",
     "study": "sweep",
+    "heal": "uncut",
+    "resume": "unpause continue",
 }
 OPTION_WORDS = {
     "--joints": "--modules --boards --agents",

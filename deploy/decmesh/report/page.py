@@ -157,7 +157,6 @@ class Opening:
     severity: Severity
     verdict: str
     origin: str
-    network: str
     warnings: Sequence[str]
     headlines: Sequence[Headline]
     reason: str = ""
@@ -171,6 +170,7 @@ class Opening:
     """In fail-operational mode, the boards' times in the degraded states."""
     notes: Sequence[str] = ()
     two_legs: bool = False
+    network: str = ""
     """Whether the headlines form one row per leg."""
 
 

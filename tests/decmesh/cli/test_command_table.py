@@ -66,5 +66,5 @@ def test_completion_finds_commands_and_options(line: str, expected: list[str]) -
 
 
 def test_a_mistyped_command_gets_a_suggestion() -> None:
-    with pytest.raises(typer.TyperException, match="Did you mean 'status'"):
+    with pytest.raises(typer.TyperException, match="did you mean 'status'"):
         app(["stauts"], standalone_mode=False)
