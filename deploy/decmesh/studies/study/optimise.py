@@ -37,7 +37,12 @@ from decmesh.studies.run_status import status_in
 from decmesh.studies.study.design import Point, ValueRange
 from decmesh.studies.study.groups import is_valid
 from decmesh.studies.study.outages import OUTAGE_CAVEATS, misses_outage
-from decmesh.studies.study.requirements import excess, required_value_in, results_in
+from decmesh.studies.study.requirements import (
+    excess,
+    required_value_in,
+    results_in,
+    with_later_fall_allowed,
+)
 from decmesh.studies.study.row_judgement import row_judgement
 from decmesh.studies.study.task import Row
 from plant_server.session.record import COMPLETE
@@ -226,6 +231,7 @@ def cost(row: Row, measure: str, gate: Gate = gates.SOLUTION) -> float:
     status = status_in(row)
     if status.ending == COMPLETE:
         value: float | None = row[measure]
+        row = with_later_fall_allowed(row)  # The `gate` rejects it, as any other later failure.
         judgement, results = row_judgement(row), results_in(row)
         infeasible = {reason.category for reason in judgement.counted(gates.FEASIBLE)}
         if value is None or row["chatter_nm"] or infeasible - {Category.VIOLATION}:

@@ -5,8 +5,14 @@ import json
 
 import pytest
 
-from decmesh.studies.study.optimise import rank
-from decmesh.studies.study.requirements import RANKED_VALUES
+from decmesh.studies.study.optimise import NEVER, cost, rank
+from decmesh.studies.study.requirements import (
+    CAVEAT_NAMES,
+    EVIDENCE,
+    RANKED_VALUES,
+    REQUIREMENTS,
+    row_results,
+)
 from tests.decmesh.studies.study.test_outages import row
 from tests.decmesh.studies.without_figures import without_figures
 
@@ -62,3 +68,11 @@ def test_a_range_of_whole_numbers_has_the_default_step_1(options, tmp_path):
         sampled.append([int(row["election.rounds"]) for row in rows])
     assert sampled[0] == sampled[1]
     assert len(set(sampled[0])) > 1
+
+
+def test_a_later_fall_costs_as_much_as_any_other_later_failure():
+    evidence = {"reasons": [["later-failure", "late-fault"]], CAVEAT_NAMES: ["later-fall"]}
+    fallen = row(5.0, measure="energy_j") | {"fell": 0, EVIDENCE: evidence}
+    fallen[REQUIREMENTS] = row_results(["fell == 0"], fallen)
+    assert fallen[REQUIREMENTS][0].fails_gate
+    assert cost(fallen, "energy_j") == NEVER
