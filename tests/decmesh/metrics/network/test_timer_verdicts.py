@@ -1,0 +1,144 @@
+"""The verdicts on protocols and timers, against runs without faults, and their pasted remedies."""
+
+import os
+import re
+from itertools import product
+from random import Random
+
+import pytest
+
+import decmesh
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.scenario.load import load
+from decmesh.scenario.messages.clock_notes import timer_notes
+from decmesh.stability.rounds import round_advice
+from tests.decmesh import recordings
+from tests.decmesh.emulation import needs_emulator
+
+pytestmark = pytest.mark.slow
+
+PLANS = int(os.environ.get("DECMESH_TIMER_PLANS", "12"))
+JOINTS = "ankle", "knee", "hip"
+PAIRS = [*product(["max-consensus", "event-triggered", "quorum"], ["plant", "free", "gossip"])][:-1]
+COMMON = "run.duration_s=1", "unattended.how=braked"
+QUORUM = "election.protocol=quorum", "election.timer=free", "election.rounds=auto"
+BUS = "bus.kind=can-fd", "run.link_frame=compact"
+RING = 'network.spare_links=["ankle-hip"]'
+NETWORKS = (
+    (),
+    (RING,),
+    BUS,
+    (*BUS, "bus.ready_ms=0.95"),
+    (*BUS, "bus.every_ticks=2"),
+    (*BUS, "bus.every_ticks=3"),
+    (*BUS, "bus.per=cable", RING),
+)
+
+
+def analysis(*settings, source="paper"):
+    return RunAnalysis(recordings.run(source, *COMMON, *settings))
+
+
+def pasted(text):
+    return re.findall(r"--set ([^\s,;]+)", text)
+
+
+def random_robot(rng, protocol, timer):
+    settings = [f"election.protocol={protocol}", f"election.timer={timer}", *rng.choice(NETWORKS)]
+    settings.append(f"election.rounds={rng.choice([6, 8, 12, 24])}")
+    if protocol == "event-triggered":
+        settings.append(f"election.params.repeats={rng.randint(1, 4)}")
+    spread_ms = rng.choice([0, 1, 2, 5]) * (timer != "plant")
+    return settings + [f"board.{j}.clock.offset_ms={rng.randint(0, spread_ms)}" for j in JOINTS]
+
+
+def works_for_every_winner(settings):
+    """Let each board be the most urgent one in turn."""
+    for winner in JOINTS:
+        lead = "board.*.initial_deg=0", f"board.{winner}.reference_deg=20"
+        run = analysis(*settings, *lead, "run.duration_s=0.35")
+        if run.failed_elections or not run.epochs.agreed().all():
+            return False
+    return True
+
+
+@pytest.mark.parametrize(("protocol", "timer"), PAIRS)
+def test_loss_does_not_excuse_elections_that_fail_without_it(protocol, timer):
+    rng = Random(f"{protocol} {timer}")
+    robots = [random_robot(rng, protocol, timer) for _ in range(PLANS)]
+    robots.append([*robots[0][:2], *BUS, "bus.every_ticks=8", "election.rounds=6"])
+    failing = [each for each in robots if analysis(*each).failed_elections > 5]
+    assert failing
+    lossy = {tuple(each): analysis(*each, "link.loss=0.05") for each in failing}
+    assert [each for each, run in lossy.items() if not run.has_unprovoked_election_failures] == []
+
+
+def random_fault(rng):
+    link, at = rng.choice(["ankle-knee", "knee-hip"]), f"at_s={rng.randint(1, 500) / 1e3}"
+    return rng.choice(
+        [
+            f"link.loss={rng.choice([0.05, 0.3])}",
+            f'event=[{{{at}, do="cut", link="{link}", duration_s=0.3}}]',
+            f'event=[{{{at}, do="unplug", joint="{rng.choice(JOINTS)}"}}]',
+        ]
+    )
+
+
+def test_no_fault_fails_a_robot_whose_elections_work():
+    rng, plans = Random(1), []
+    while len(plans) < PLANS:
+        pair = rng.choice([("quorum", "free"), ("event-triggered", "free"), rng.choice(PAIRS)])
+        if works_for_every_winner(robot := random_robot(rng, *pair)):
+            plans.append([*robot, random_fault(rng)])
+    assert [plan for plan in plans if analysis(*plan).has_unprovoked_election_failures] == []
+
+
+@pytest.mark.parametrize("seed", range(PLANS))
+def test_the_advice_of_check_repairs_event_triggered_elections(seed):
+    rng = Random(seed)
+    robot = random_robot(rng, "event-triggered", "free")
+    robot += [f"board.*.clock.skew_ppm={rng.choice([0, 7000, -7000])}", "election.rounds=30"]
+    robot += [f"link.delay_ms={rng.choice([0, 0, 1, 3])}"]
+    assert works_for_every_winner([*robot, *round_advice(load("paper", robot)).fix]), robot
+
+
+@pytest.mark.parametrize(
+    ("source", "event", "joint"),
+    [
+        ("paper", 'do="unplug", joint="ankle", duration_s=0.05', "ankle"),
+        ("add-module", 'do="plug", joint="neck", module="head"', "neck"),
+    ],
+)
+def test_a_board_that_a_quorum_excludes_is_named_with_two_remedies(source, event, joint):
+    settings = *QUORUM, f"event=[{{at_s=0.23, {event}}}]"
+    run = analysis(*settings, source=source)
+    assert run.has_unprovoked_election_failures
+    assert f"excluded {joint};" in run.election_failures.text
+    plant, gossip = run.election_failures.text.split(", or ")
+    for remedy in (plant, gossip):
+        repaired = analysis(*settings, *pasted(remedy), source=source)
+        assert not repaired.has_unprovoked_election_failures
+        assert repaired.epochs.agreed()[-3:].all()
+
+
+@pytest.mark.parametrize("network", NETWORKS)
+def test_the_advised_gossip_has_the_rounds_for_the_bus(network):
+    drift = "board.ankle.clock.skew_ppm=-10000", "board.hip.clock.skew_ppm=10000"
+    settings = *network, *drift, "election.timer=free", "election.rounds=8"
+    (note,) = timer_notes(load("paper", settings))
+    assert pasted(analysis(*settings).election_failures.text) == pasted(note)
+    assert works_for_every_winner([*settings, *pasted(note)])
+
+
+@pytest.mark.parametrize(("offset_ms", "skew_ppm", "notes"), [(1, 0, 0), (2, 0, 1), (1, 50, 1)])
+def test_a_quorum_over_one_tick_apart_gets_a_note(offset_ms, skew_ppm, notes):
+    clocks = f"board.hip.clock.offset_ms={offset_ms}", f"board.*.clock.skew_ppm={skew_ppm}"
+    assert sum("two leaders" in n for n in timer_notes(load("paper", [*QUORUM, *clocks]))) == notes
+
+
+@needs_emulator
+def test_the_overruns_of_a_chip_are_not_blamed_on_its_timer():
+    slow = {"board.knee.mcu.clock_mhz": 55, "election.timer": "free", "run.duration_s": 0.15}
+    messages = {v["kind"]: v["message"] for v in decmesh.run("paper", set=slow).summary["verdicts"]}
+    assert "overrun" in messages
+    assert "timers" not in messages["failed-elections"]
