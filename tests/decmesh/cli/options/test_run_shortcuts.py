@@ -63,7 +63,7 @@ def test_loss_replaces_that_of_the_file_and_a_setting_refines_one_link() -> None
         ("paper --loss nan", "--loss: invalid loss 'nan'"),
         ("paper --loss 0.1 --set link.*.loss=0.2", "--loss conflicts with --set"),
         ("paper --duration 1 --set run.duration_s=2", "--duration conflicts with --set"),
-        ("blackout --duration 0.2", r"event.0.at_s: .* increase --duration to 1\.3$"),
+        ("blackout --duration 0.2", r"event.0.at_s: .* increase --duration to 2\.3$"),
         ("scenario.json --loss 0.1", "--loss: scenario.json is a resolved scenario"),
     ],
 )

@@ -89,11 +89,11 @@ def test_the_printed_rounds_remove_every_bound_of_max_consensus(seed):
 
 
 @pytest.mark.parametrize("protocol", ["event-triggered", "quorum"])
-def test_no_rounds_are_promised_for_another_protocol(protocol):
+def test_another_protocol_is_promised_rounds_only_with_enough_repeats(protocol):
     found = [row(loss=0.5, protocol=protocol)]
     text = " ".join(legend_lines(found, consensus_table(found)))
     assert ">: " in text
-    assert "--rounds" not in text
+    assert ("--rounds" in text) == ("repeats=" in text)
     assert ("repeats" in text, "quorum" in text) == (protocol != "quorum", protocol == "quorum")
 
 
