@@ -203,3 +203,24 @@ def test_a_custom_controller_keeps_the_python_cycle():
     in_python = [isinstance(build_cycle(config, 1, 1), Cycle) for config in configs]
     assert in_python == [config.controller is not None for config in configs]
     assert any(in_python)
+
+
+class StalledRobot(PairedRobot):
+    """A host that stops all of its processes for 250 ms. The boards resume before the plant."""
+
+    def _schedule(self, when_ns, action):
+        if 100 * MS <= when_ns < 350 * MS:
+            when_ns = 350 * MS + MS * (action == self._tick)
+        super()._schedule(when_ns, action)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("missed", ["skip", "catch-up"])
+def test_a_stall_of_the_host_counts_as_missed_but_leaves_no_joint_limp(missed):
+    settings = ["run.mode=realtime", "run.duration_s=0.5", f"realtime.missed={missed}"]
+    robot = StalledRobot(resolved(read_scenario("paper"), [*settings, "realtime.rate_hz=200"]))
+    records, _ = robot.run()
+    assert all(all(record.torques_nm) for record in records if record.tick > 20)
+    assert robot.pace.slipped_s == pytest.approx(0.25, abs=0.01)
+    for board in range(3):
+        assert 45 <= sum(each.skipped for each in robot.iterations(board)) <= 55

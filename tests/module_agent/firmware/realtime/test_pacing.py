@@ -90,6 +90,7 @@ def test_missed_periods_are_caught_up() -> None:
 def test_catching_up_is_limited() -> None:
     periodic = loop(catches_up=True)
     wake(periodic)
+    periodic.observe(2000, START_NS + 2000 * TICK_NS)
     iteration = wake(periodic, 1000 * PERIOD_NS)
     assert iteration.slots == tuple(range(1002 - CATCH_UP_MAX, 1002))
     assert iteration.skipped == 1001 - CATCH_UP_MAX
@@ -148,3 +149,10 @@ def test_slots_follow_a_plant_that_stalls_or_jumps_ahead() -> None:
     assert slots.after(1, 12.3) == 12
     assert slots.after(1, 40.3) == 40, "the plant has jumped ahead"
     assert slots.after(3, 43.2) == 43
+
+
+@pytest.mark.parametrize(("periods", "slots"), [(48, (49,)), (51, ()), (500, ())])
+def test_only_a_long_jump_needs_a_recent_observation(periods, slots) -> None:
+    periodic = loop()
+    wake(periodic)
+    assert wake(periodic, periods * PERIOD_NS).slots == slots
