@@ -62,3 +62,11 @@ def test_a_bound_udp_port_is_not_free_for_datagrams() -> None:
     with socket.socket(type=socket.SOCK_DGRAM) as udp:
         udp.bind(("127.0.0.1", 0))
         assert not is_free((udp.family, udp.getsockname()), udp.getsockname()[1], udp=True)
+
+
+@pytest.mark.parametrize("has_route", [False, True])
+def test_a_further_address_counts_only_with_a_route(has_route, monkeypatch) -> None:
+    both = [*addresses("127.0.0.1"), *addresses(NON_LOCAL_HOST)]
+    monkeypatch.setattr("protocol.process.addresses.addresses", lambda _: both)
+    monkeypatch.setattr("protocol.process.addresses._has_route", lambda _: has_route)
+    assert (address_problem("localhost") is not None) == has_route
