@@ -1,7 +1,7 @@
 """Standard streams that tolerate encoding errors, closed readers and untrusted text.
 
 - A character that the encoding lacks is written as `?` on standard output and as an escape sequence
-  on standard error.
+  on standard error. On standard output, `≥` and `≤` become `>=` and `<=`, because they mark bounds.
 - If the reader closes its pipe, further output is discarded and the process continues.
 - A controller may close the streams or descriptors 1 and 2. The process writes through duplicates,
   so its own output is unaffected.
@@ -12,6 +12,7 @@
 - A terminal wraps the messages on standard error between words.
 """
 
+import codecs
 import io
 import os
 import re
@@ -32,6 +33,7 @@ _WORD = re.compile(r"""(?:"'"|(?<!\w)'[^']*'|[^ ])+ ?| """)
 """A word with its space, so that no row starts with one. An apostrophe opens no quotation."""
 _STRICT = ("strict", "surrogateescape")
 """Python's default handlers for encoding errors, unless `PYTHONIOENCODING` sets another."""
+_ASCII_HANDLER, _IN_ASCII = "decmesh-ascii", {"≥": ">=", "≤": "<="}
 
 
 class OutputError(OSError):
@@ -162,8 +164,16 @@ def guard_streams(*, output_is_result: bool) -> None:
         pass  # It was closed, so the next file or socket would have taken its number.
     os.close(descriptor)
     output, errors = Outlet(os.dup(1), raises=output_is_result), Outlet(os.dup(2), raises=False)
-    sys.stdout = _guarded(sys.stdout, output, "replace")
+    codecs.register_error(_ASCII_HANDLER, _in_ascii)
+    sys.stdout = _guarded(sys.stdout, output, _ASCII_HANDLER)
     sys.stderr = _guarded(sys.stderr, errors, "backslashreplace", WrappedText)
+
+
+def _in_ascii(error: UnicodeError) -> tuple[str | bytes, int]:
+    if not isinstance(error, UnicodeEncodeError):
+        return codecs.replace_errors(error)
+    characters = error.object[error.start : error.end]
+    return "".join(_IN_ASCII.get(each, "?") for each in characters), error.end
 
 
 def is_discarded(stream: TextIO) -> bool:
