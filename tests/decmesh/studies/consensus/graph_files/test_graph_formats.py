@@ -229,3 +229,18 @@ def test_a_missing_arc_between_quoted_names_is_described_in_words(tmp_path):
     (tmp_path / "net").write_text('"left hip" "left knee"\n"right hip" "right knee"\n')
     with pytest.raises(ValueError, match=r"add an arc from left \w+ to right \w+, or"):
         read_arcs(tmp_path / "net")
+
+
+@pytest.mark.parametrize(
+    ("text", "boards"),
+    [
+        ('"src","dst"\n"src","relay"\n"relay","sink"\n', 3),
+        ('"sender","receiver"\n"sender 1","hub"\n"sender 2","hub"\n"hub","receiver 1"\n', 4),
+        ('from,to,cable\nankle,knee,"from the foot, 0.3 m"\nknee,hip,0.4 m\n', 3),
+        ('"board 1" "board 2"\n"board 2" "board 3"\n"board 3" "board 4"\n', 4),
+        ("src,dst\ndst,relay\nrelay,sink\n", 4),
+    ],
+)
+def test_a_quoted_cell_does_not_turn_a_header_into_an_edge(tmp_path, text, boards):
+    (tmp_path / "net").write_text(text)
+    assert len(read_arcs(tmp_path / "net").labels) == boards
