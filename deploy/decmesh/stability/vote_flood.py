@@ -22,7 +22,7 @@ def misses_votes(robot: Scenario, delays: dict[Link, int], rounds: int, slip_tic
 
     Each receiver may open its epoch `slip_ticks` late.
     """
-    if _repeats(robot) >= sufficient_repeats(robot):
+    if vote_repeats(robot) >= sufficient_repeats(robot):
         return False
     return not _floods(robot, delays, range(rounds), slip_ticks)
 
@@ -38,6 +38,17 @@ def rounds_suffice(robot: Scenario, ages: dict[Link, int]) -> bool:
     return all(_floods(robot, delays, range(*each), 0) for each in pairwise(limits))
 
 
+def missed_boards(robot: Scenario, delays: dict[Link, int], openings: list[int]) -> set[int]:
+    """Return the boards that some winner's repeats miss, if they open an epoch in these ticks."""
+    winners = range(len(openings))
+    return {i for winner in winners for i in _unreached(robot, winner, openings, delays, inf, 0)}
+
+
+def neighbour_lag_ticks_max(robot: Scenario) -> float:
+    """Return how far a free timer may lag behind a neighbour's, if their link has no delay."""
+    return vote_repeats(robot) - _every_ticks(robot)
+
+
 def _floods(robot: Scenario, delays: dict[Link, int], rounds: range, slip_ticks: int) -> bool:
     """Try each winner, and each tick of the bus's interval in which an epoch can begin."""
     election, every_ticks = robot.election, _every_ticks(robot)
@@ -47,8 +58,8 @@ def _floods(robot: Scenario, delays: dict[Link, int], rounds: range, slip_ticks:
     starts = range(
         rounds.start, rounds.start + every_ticks, gcd(every_ticks, election.period_ticks)
     )
-    return all(
-        _reaches_all(
+    return not any(
+        _unreached(
             robot, winner, [start + each for each in offsets], delays, len(rounds), slip_ticks
         )
         for winner, start in product(range(len(offsets)), starts)
@@ -61,7 +72,7 @@ def sufficient_repeats(robot: Scenario) -> int:
     return _every_ticks(robot) + is_free * (timer_spread_ticks(robot) + has_skew(robot))
 
 
-def _repeats(robot: Scenario) -> float:
+def vote_repeats(robot: Scenario) -> float:
     """Return how often a vote is sent. Only the built-in event-triggered protocol has a limit."""
     election, repeats = robot.election, robot.election.params.get("repeats", 1)
     is_limited = election.rule is None and election.active_protocol.may_stay_silent
@@ -72,15 +83,15 @@ def _every_ticks(robot: Scenario) -> int:
     return 1 if robot.bus is None else robot.bus.every_ticks
 
 
-def _reaches_all(
+def _unreached(
     robot: Scenario,
     winner: int,
     openings: list[int],
     delays: dict[Link, int],
-    rounds: int,
+    rounds: float,
     slip_ticks: int,
-) -> bool:
-    repeats, reached = _repeats(robot), set[int]()
+) -> set[int]:
+    repeats, reached = vote_repeats(robot), set[int]()
     queue = [(openings[winner], winner)]
     while queue:
         first_tick, board = heappop(queue)
@@ -93,4 +104,4 @@ def _reaches_all(
             sent_tick += -sent_tick % _every_ticks(robot)
             if sent_tick < min(first_tick + repeats, openings[board] + rounds + slip_ticks):
                 heappush(queue, (sent_tick + delay_ticks + 1, other))
-    return len(reached) == len(openings)
+    return set(range(len(openings))) - reached

@@ -9,6 +9,7 @@ import pytest
 
 import decmesh
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.network.timer_forecast import TimerForecast
 from decmesh.scenario.load import load
 from decmesh.scenario.messages.clock_notes import timer_notes
 from decmesh.stability.rounds import round_advice
@@ -71,6 +72,22 @@ def test_loss_does_not_excuse_elections_that_fail_without_it(protocol, timer):
     assert failing
     lossy = {tuple(each): analysis(*each, "link.loss=0.05") for each in failing}
     assert [each for each, run in lossy.items() if not run.has_unprovoked_election_failures] == []
+
+
+@pytest.mark.parametrize(("repeats", "delay_ms"), [(1, 0), (4, 0), (2, 3)])
+def test_loss_does_not_excuse_a_drift_beyond_the_repeats(repeats, delay_ms):
+    robot = ["election.protocol=event-triggered", "election.timer=free", "election.rounds=30"]
+    robot += [f"election.params.repeats={repeats}", f"link.delay_ms={delay_ms}"]
+    robot += ["board.*.initial_deg=0", "board.hip.reference_deg=20"]
+    drifting = [*robot, "board.hip.clock.skew_ppm=10000"]
+    run, scenario = analysis(*drifting), load("paper", drifting)
+    first_tick = run.epochs.first_tick[run.epochs.failed(scenario.election)][0]
+    assert TimerForecast(scenario).parting_tick() == pytest.approx(first_tick, abs=110)
+    assert "repeat" in analysis(*drifting, "link.loss=0.05").election_failures.text
+    assert works_for_every_winner([*drifting, *pasted(run.election_failures.text)])
+    close = analysis(*robot, "board.hip.clock.skew_ppm=1", "link.loss=0.6")
+    assert close.failed_elections
+    assert not close.has_unprovoked_election_failures
 
 
 def random_fault(rng):
