@@ -16,6 +16,7 @@ from rich.console import Console
 from tests.bench import (
     callbacks,
     chains,
+    checks,
     commands,
     decmesh_job,
     emulator,
@@ -96,6 +97,7 @@ GROUPS = {
     "batches": commands.batches,
     "study": study_cpu.group,
     "claims": passing_claims.group,
+    "checks": checks.group,
     "trials": trial_cost.group,
     "extensions": extensions.group,
     "answer": time_to_answer.group,
@@ -113,6 +115,7 @@ ON_REQUEST = {
     "batches",
     "study",
     "claims",
+    "checks",
     "trials",
     "extensions",
     "answer",

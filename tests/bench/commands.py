@@ -72,10 +72,10 @@ class Checkout:
     def timed(self, command: str, exit_code: int = 0) -> Figures:
         """Measure a command from its start to its exit. The CPU time includes its children."""
         with self._start(command) as process:
-            began, began_cpu_s = time.perf_counter(), _children_cpu_s()
+            began, began_cpu_s = time.perf_counter(), children_cpu_s()
             self._wait(process, exit_code)
             elapsed_s = time.perf_counter() - began
-        return {"seconds": elapsed_s, "cpu_s": _children_cpu_s() - began_cpu_s}
+        return {"seconds": elapsed_s, "cpu_s": children_cpu_s() - began_cpu_s}
 
     def peak(self, command: str, duration_s: int) -> Figures:
         """Measure the peak resident memory of a command's largest process."""
@@ -182,7 +182,8 @@ def checkouts_of(settings: Settings) -> dict[str, Checkout]:
     return checkouts
 
 
-def _children_cpu_s() -> float:
+def children_cpu_s() -> float:
+    """Return the CPU time of all child processes that have ended."""
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
     return usage.ru_utime + usage.ru_stime
 
