@@ -1,7 +1,7 @@
 """Standard streams that tolerate encoding errors, closed readers and untrusted text.
 
 - A character that the encoding lacks is written as `?` on standard output and as an escape sequence
-  on standard error. On standard output, `≥` and `≤` become `>=` and `<=`, because they mark bounds.
+  on standard error. On standard output, signs that qualify a figure, such as `≥`, are spelt out.
 - If the reader closes its pipe, further output is discarded and the process continues.
 - A controller may close the streams or descriptors 1 and 2. The process writes through duplicates,
   so its own output is unaffected.
@@ -33,7 +33,7 @@ _WORD = re.compile(r"""(?:"'"|(?<!\w)'[^']*'|[^ ])+ ?| """)
 """A word with its space, so that no row starts with one. An apostrophe opens no quotation."""
 _STRICT = ("strict", "surrogateescape")
 """Python's default handlers for encoding errors, unless `PYTHONIOENCODING` sets another."""
-_ASCII_HANDLER, _IN_ASCII = "decmesh-ascii", {"≥": ">=", "≤": "<="}
+_ASCII_HANDLER, _IN_ASCII = "decmesh-ascii", {"≥": ">=", "≤": "<=", "±": "+/-", "→": "->"}
 
 
 class OutputError(OSError):
