@@ -14,7 +14,8 @@ print("\\u22653 \\u2264\\u2192\\u00b0")
 
 
 @pytest.mark.parametrize(
-    ("encoding", "expected"), [("ascii", ">=3 <=??"), ("latin-1", ">=3 <=?°"), ("utf-8", "≥3 ≤→°")]
+    ("encoding", "expected"),
+    [("ascii", ">=3 <=->?"), ("latin-1", ">=3 <=->°"), ("utf-8", "≥3 ≤→°")],
 )
 def test_bounds_are_spelled_out(encoding, expected):
     environment = os.environ | {"PYTHONIOENCODING": encoding}
