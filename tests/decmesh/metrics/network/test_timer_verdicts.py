@@ -90,6 +90,16 @@ def test_loss_does_not_excuse_a_drift_beyond_the_repeats(repeats, delay_ms):
     assert not close.has_unprovoked_election_failures
 
 
+@pytest.mark.parametrize("source", ["paper", "add-module"])
+@pytest.mark.parametrize("repeats", [1, 2])
+def test_equal_skews_need_a_spare_repeat_also_under_loss(source, repeats):
+    robot = ["election.protocol=event-triggered", "election.timer=free", "election.rounds=8"]
+    robot += [f"election.params.repeats={repeats}", "board.*.clock.skew_ppm=1300", "event=[]"]
+    assert bool(analysis(*robot, source=source).failed_elections) == (repeats == 1)
+    lossy = analysis(*robot, "link.loss=0.3", source=source)
+    assert lossy.has_unprovoked_election_failures == (repeats == 1)
+
+
 def random_fault(rng):
     link, at = rng.choice(["ankle-knee", "knee-hip"]), f"at_s={rng.randint(1, 500) / 1e3}"
     return rng.choice(
