@@ -16,7 +16,7 @@ from tests.bench.commands import Checkout, checkouts_of, children_cpu_s
 from tests.bench.in_checkout import ROOT
 from tests.bench.registry import BASELINE, Contender, Figures, Group, Ratio, Settings
 
-SPEED_GOAL, MEMORY_GOAL = 1.2, 1.05
+SPEED_GOAL, MEMORY_GOAL, SCRIPT_GOAL_S = 1.2, 1.05, 2
 CABLES = """extends = "small.toml"
 require = ["leader_max_ms <= 500"]
 run.duration_s = 2.0
@@ -51,7 +51,8 @@ def group(settings: Settings) -> Group:
             Contender(command, partial(_on_busy_host, partial(own.timed, command))),
             Contender(call, partial(_on_busy_host, run_script)),
         ]
-        ratios.append(Ratio(f"{call} over the command (goal: about 1)", call, command, "cpu_s"))
+        label = f"{call} over the command (goal: at most {SCRIPT_GOAL_S} s more)"
+        ratios.append(Ratio(label, call, command, "cpu_s"))
     return Group("checks", "Checks and the tutorial's claim", contenders, ratios)
 
 
