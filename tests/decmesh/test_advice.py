@@ -97,7 +97,7 @@ def test_the_advised_rounds_are_accepted_and_sufficient(settings):
         ("paper", ["bus.kind=can", "election.rounds=300", "election.period_s=1"]),
         (
             "can-fd",
-            ["bus.every_ticks=2", "election.protocol=event-triggered", "election.params.repeats=2"],
+            ["bus.every_ticks=3", "election.protocol=event-triggered", "election.params.repeats=2"],
         ),
     ],
 )
@@ -111,6 +111,14 @@ def test_the_options_in_bus_warnings_are_accepted(name, settings):
     assert advised
     for overrides in advised:
         load(name, [*settings, *overrides])
+
+
+@pytest.mark.parametrize(("repeats", "is_warned"), [(1, True), (2, False)])
+def test_repeats_that_span_the_gaps_of_a_bus_get_no_warning(repeats, is_warned):
+    election = "election.protocol=event-triggered", f"election.params.repeats={repeats}"
+    scenario = load("can-fd", ["bus.every_ticks=2", *election])
+    lines = bus_warnings(scenario, bus_forecast(scenario))
+    assert any(line.startswith("election.protocol") for line in lines) == is_warned
 
 
 @pytest.mark.slow

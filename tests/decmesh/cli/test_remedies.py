@@ -51,8 +51,8 @@ REMEDIES = {
     ),
     "spare link": Remedy(
         RUN + """ --set 'network.spare_links=["{spare}"]' --set bus.kind=can-fd""",
-        r"; set ('network\S+)",
-        r"--set \1",
+        r"; set (bus\S+) and (\S+)",
+        r"--set \1 --set \2",
     ),
     "cable loss": Remedy(
         f"{RUN} --cable-loss 1%", r"replace --cable-loss with (\S+)", r"\1 1%", "--cable-loss 1%"
