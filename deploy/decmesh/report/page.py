@@ -170,8 +170,8 @@ class Opening:
     """In fail-operational mode, the boards' times in the degraded states."""
     notes: Sequence[str] = ()
     two_legs: bool = False
-    network: str = ""
     """Whether the headlines form one row per leg."""
+    network: str = ""
 
 
 @dataclass(frozen=True, slots=True)
