@@ -1,13 +1,18 @@
 """One board's tick and epoch, in the order of S10 and S11."""
 
-from math import cos, hypot, sin, tau
+from math import cos, hypot, nan, sin, tau
 
 import pytest
 
+from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.control.servo import Servo
+from module_agent.firmware.controller import FaultError
 from module_agent.firmware.sensing.kinematics import NO_MASS, add_segment
+from protocol.robot.body_changes import SegmentOrder
+from protocol.robot.bus import BusOrder
+from protocol.robot.events import ReferenceOrder, encode_board_command
 from protocol.robot.sensors import Readings
-from protocol.robot.states import State
+from protocol.robot.states import FaultCode, State
 from protocol.wire.frames import NO_EPOCH, NO_TICK, LinkFrame, decode
 from tests.module_agent.robot import (
     DELAY_TICKS,
@@ -191,3 +196,44 @@ def test_supported_mass_is_sent_downwards_only() -> None:
         assert hypot(from_hip.com_x_m, from_hip.com_y_m) == pytest.approx(LINKS[2].com_m, abs=1e-15)
         for upwards in (link(ankle), link(knee, 1)):
             assert upwards[12:17] == (0.0,) * 5
+
+
+def test_a_replaced_segment_changes_the_mass_that_a_board_sends():
+    robot = Robot(sensors=still)
+    robot.run(0)
+    acts = robot.tick(0, {2: encode_board_command(SegmentOrder(12.0, 0.5, 0.25, 0.2))})
+    assert link(acts[2]).mass_kg == 12.0
+
+
+def test_a_bus_order_passes_on_its_command():
+    hip = board(2, on_bus=True)
+    hip.apply_command(
+        encode_board_command(BusOrder((1,), encode_board_command(ReferenceOrder(0.25))))
+    )
+    assert hip.reference_rad == 0.25
+
+
+def test_a_board_whose_rule_fails_enters_no_urgency():
+    class Failing:
+        def vote(self, _now):
+            raise FaultError(FaultCode(1), summary="broken", trace="")
+
+    robot = Robot(sensors=still)
+    robot.boards[0].election.rule = Failing()
+    acts = robot.run(ROUNDS + 1)
+    assert link(acts[0][0]).urgency == 0.0
+    assert [torque(act).enabled for act in acts[ROUNDS]] == [0, 0, 1]
+
+
+def test_a_leader_that_was_in_the_safe_state_must_win_again():
+    def failing(index, tick):
+        readings = still(index, tick)
+        return readings._replace(joint_rad=nan) if index == 2 and 10 <= tick < 50 else readings
+
+    acts = Robot(sensors=failing, election=ElectionConfig(500, ROUNDS, keeps_last=False)).run(150)
+    hip = [torque(acts[tick][2]) for tick in (5, 55, 149)]
+    assert [(frame.state, frame.enabled) for frame in hip] == [
+        (State.RUNNING, 1),
+        (State.SAFE, 0),
+        (State.RUNNING, 0),
+    ]

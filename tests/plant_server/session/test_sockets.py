@@ -2,6 +2,7 @@
 
 import json
 from math import radians
+from zlib import decompress
 
 import numpy as np
 import pytest
@@ -13,9 +14,12 @@ from decmesh.scenario.module_file import read_module
 from decmesh.scenario.schema.board_tables import SensorTable
 from module_agent.assembly import build_board
 from plant_server.session.config import plant_config
+from plant_server.session.control import Control
 from plant_server.session.module_offers import ModuleOffers
 from plant_server.session.plant import Plant
+from plant_server.session.plugs import Plugs
 from plant_server.session.socket_rules import SocketPlan
+from plant_server.session.watch import PlantWatch
 from protocol.robot.body_changes import Load, Refit, Swap
 from protocol.robot.events import EventError, MotorFault, Plug, Unplug, values_of
 from protocol.robot.hardware import UnattendedJoint
@@ -292,3 +296,14 @@ def test_a_module_is_not_driven_at_its_admission_even_in_the_first_tick():
     plant.admit(NECK, 1)
     _, joints = plant.export_state()
     assert not joints[NECK].driven
+
+
+def test_the_reply_to_a_live_attachment_names_its_module():
+    scenario = load("add-module", ["event=[]"])
+    twin, watch = Twin(scenario), PlantWatch(list(scenario.joints))
+    watch.plugs = Plugs(scenario.joints, "decmesh board {}".format)
+    twin.tick()
+    order = json.dumps(values_of(Attach(NECK, read_module("head", 1.0))))
+    request = encode_control_request(order, 0)
+    reply = json.loads(decompress(Control(twin.lockstep, watch).answer(request, may_command=True)))
+    assert "--module head" in reply["to_do"]

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from plant_server.session.telemetry import Telemetry
+from plant_server.session.telemetry import UNREAD_MAX, Telemetry
 from protocol.robot.states import COUNTERS, Counters, FaultCode, State
 from protocol.wire.frames import FAULT_PARTS_MAX, Fault, Reason, encode
 from tests.plant_server.plant import (
@@ -137,3 +137,10 @@ def test_an_unfinished_report_does_not_block_that_of_the_next_incarnation() -> N
     assert telemetry.report(0, old, run_id=RUN, incarnation=1, tick=0) is None
     telemetry.reset(0)
     assert telemetry.report(0, new, run_id=RUN, incarnation=2, tick=9) == (4, "new")
+
+
+def test_frames_do_not_accumulate_without_a_reader():
+    telemetry = plant().plant.telemetry
+    for tick in range(UNREAD_MAX + 1):
+        telemetry.add(KNEE, torque_frame(tick, board=KNEE))
+    assert len(telemetry._unread[KNEE]) < UNREAD_MAX

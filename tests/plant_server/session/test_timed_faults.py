@@ -124,3 +124,9 @@ def test_only_an_earlier_command_cancels_the_end_of_an_unplug(tick, remains):
     control.timed_faults.schedule_end(Plug(KNEE), 5)
     control.timed_faults.cancel_plug(KNEE, tick)
     assert control.driver.plant.command_queue.contains(Plug(KNEE)) == remains
+
+
+def test_a_live_command_does_not_overtake_a_deferred_one():
+    control = make_control()
+    control.timed_faults.defer(5)
+    assert send(control, loss(0.5))["tick"] == 6

@@ -141,3 +141,15 @@ def test_delay_line_delays_by_its_length() -> None:
     inputs = [Estimate(float(n), 0.5) for n in range(8)]
     assert [line.update(estimate) for estimate in inputs] == [ZERO_ESTIMATE] * 3 + inputs[:5]
     assert DelayLine(0).update(inputs[1]) == inputs[1]
+
+
+@pytest.mark.parametrize(("value", "output"), [(0.0, 0.0), (2.0, 1.0), (-2.0, -1.0)])
+def test_smooth_dead_band_at_its_corners(value, output):
+    """At a corner, the two roots are 3 and 5."""
+    assert DeadBand(2.0, 2.25).apply(value) == output
+
+
+def test_two_lags_reach_the_rate_of_a_ramp():
+    lags = TwoLags(time_constant_s=0.05, tick_s=TICK_S)
+    *_, last = (lags.update(0.3 * tick * TICK_S) for tick in range(1000))
+    assert last.rad_s == pytest.approx(0.3, rel=1e-3)

@@ -9,6 +9,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from msgspec import structs
 
+from decmesh.scenario.load import load
+from module_agent.firmware.control.integral_leak import integral_leak_rad
 from module_agent.firmware.control.servo import Servo, SlewingServo, plain_servo
 from module_agent.firmware.control.servo_variants import with_variants
 from module_agent.firmware.controller import Controller, ServoInput
@@ -244,3 +246,24 @@ def test_measured_load_stiffness_is_m_g_h(mode: Literal["load", "gains"], k_p: f
     servo = _servo(structs.replace(GAINS, heard=mode, ki_nm_rad_s=0.0))
     expected_nm = -(0.8 * 9.81 * 0.1 + 0.7 * k_p * 0.02)
     assert servo.torque_nm(_servo_input(0.02, 0.0, 0.1)) == pytest.approx(expected_nm)
+
+
+def test_a_leak_drains_the_integral():
+    servo = Servo(config(0, GAINS, integral_leak_rad=0.01))
+    servo.integral_rad_s = 1.0
+    servo.torque_nm(_servo_input(0.0))
+    assert servo.integral_rad_s == pytest.approx(1.0 - 0.01 * TICK_S, abs=1e-12)
+
+
+def test_the_leg_with_the_worse_sensors_sets_the_leak():
+    one, both = (
+        integral_leak_rad(load("biped", [f"board.{joint}.sensors.encoder_offset_deg=0.2"]))
+        for joint in ("left_knee", "knee")
+    )
+    assert one == both > integral_leak_rad(load("biped"))
+
+
+def test_a_gain_of_zero_determines_neither_integral_nor_resting_error():
+    servo, seen = _servo(structs.replace(GAINS, kp_nm_rad=0.0, ki_nm_rad_s=0.0)), _servo_input(0.1)
+    servo.infer_integral(seen, 3.0)
+    assert (servo.integral_rad_s, servo.resting_error_rad(seen.body.supported, 1.0)) == (0.0, 0.0)

@@ -89,9 +89,11 @@ def test_only_a_quorum_election_clears_a_repeated_y_at_the_latch():
     assert not revokes_repeated_y(None, ROUNDS)
 
 
-@pytest.mark.parametrize(("voters", "wins"), [(3, True), (4, False), (0, False)])
-def test_the_majority_is_of_the_voters_and_by_default_of_all_boards(voters, wins):
+@pytest.mark.parametrize(
+    ("boards", "voters", "wins"), [(5, 3, True), (5, 4, False), (5, 0, False), (3, 0, True)]
+)
+def test_the_majority_is_of_the_voters_and_by_default_of_all_boards(boards, voters, wins):
     config = ElectionConfig(PERIOD, ROUNDS, keeps_last=False, voters=voters)
-    rule = Quorum(NodeConfig(0, 5, (1,), config))
+    rule = Quorum(NodeConfig(0, boards, (1,), config))
     election = LeasedElection(config, rule, neighbours=(1,), always_buffers=True)
     assert enabled_after(election, range(5), votes=2.0) == [4] * wins

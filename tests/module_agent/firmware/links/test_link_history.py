@@ -74,3 +74,8 @@ def test_a_value_outside_the_bounds_of_its_field_is_explained():
     found = rejection((7, frame(7, mass_kg=-1.0)))
     assert found.reason == "range"
     assert "mass_kg" in found.detail
+
+
+def test_a_frame_of_a_replaced_step_board_is_explained():
+    stale = encode(UserFrames(LINK.run_id, 9, 7, 6, ()))
+    assert rejection((7, stale), kind=UserFrames).reason == "incarnation"
