@@ -10,6 +10,10 @@ static inline bool is_compact(const uint8_t *payload) {
 
 /* Round an urgency as the frame does. A board must enter an election with this value. */
 double compact_urgency(double urgency);
+#if PROMISES
+/* Round an urgency to 16 significant bits, and put the count of reboots in the other 8. */
+double tagged_urgency(double urgency, int64_t incarnation);
+#endif
 /* `size` excludes the CRC, which the caller has checked. `wrong`: a value is out of range. */
 refusal_t read_compact(const uint8_t *payload, size_t size, link_frame_t *link, bool *wrong);
 void write_compact(frame_t *frame, const link_frame_t *link);

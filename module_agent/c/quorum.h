@@ -2,13 +2,16 @@
 #pragma once
 
 #include "board_file.h"
+#include "promises.h"
 
 #define VOTERS_MAX 64
 
 typedef uint64_t votes_t; /* bit i: voter i has voted for the candidate */
 
 static inline bool is_quorum(const board_file_t *file) { return file->quorum_voters > 0; }
-static inline int64_t vote_round(const board_file_t *file) { return file->rounds / 2; }
+static inline int64_t vote_round(const board_file_t *file) {
+  return has_promises(file) ? file->rounds / 4 : file->rounds / 2;
+}
 
 votes_t own_vote(const board_file_t *file); /* none for a module */
 bool is_majority(const board_file_t *file, votes_t votes);

@@ -6,7 +6,7 @@ carries the set of boards known to have voted for its candidate.
 
 Every bit in such a set is a vote that was really cast, whichever frames are lost, late or
 duplicated. A board votes once per epoch and two majorities intersect, so an epoch has at most one
-winner. `lease` keeps the winners of different epochs apart.
+winner. `lease` keeps the winners of different epochs apart, and `promises` does so with gossip.
 """
 
 from collections.abc import Sequence
@@ -46,7 +46,9 @@ class Quorum:
         self.board = config.index
         self.voters = config.election.voters or config.boards
         self._own_vote = 1 << (config.index - config.election.first_voter)
-        self.vote_round = vote_round(config.election.rounds)
+        self.vote_round = vote_round(
+            config.election.rounds, has_promises=config.election.has_promises
+        )
         self.best = Candidate(0.0, self.board)
         self.votes = 0
         """Bit i: voter i has voted for `best` in this epoch."""
@@ -59,17 +61,27 @@ class Quorum:
     def vote(self, now: Round) -> Vote:
         """Keep the maximum until the vote, then collect the votes for the same candidate."""
         if now.number == 0:
-            self.best, self.votes = Candidate(now.urgency, self.board), 0
-        if now.number <= self.vote_round:
-            self.best = max([self.best, *now.heard])
+            self.votes = 0
+            self._adopt(Candidate(now.urgency, self.board))
+        if now.number <= self.vote_round and (best := max([self.best, *now.heard])) != self.best:
+            self._adopt(best)
         if now.number < self.vote_round:
             return Vote(self.best, enabled=False)
-        self.votes |= self._own_vote
+        self._cast_vote()
         for message in now.messages:
-            if message.best.board == self.best.board:
+            if self._supports_best(message.best):
                 self.votes |= decode_votes(message.payload)
         self.votes &= (1 << self.voters) - 1  # Modules come after the voters.
         return Vote(self.best, self.has_won, payload=encode_votes(self.votes, self.voters))
+
+    def _adopt(self, claim: Candidate) -> None:
+        self.best = claim
+
+    def _cast_vote(self) -> None:
+        self.votes |= self._own_vote
+
+    def _supports_best(self, claim: Candidate) -> bool:
+        return claim.board == self.best.board
 
 
 def encode_votes(votes: int, voters: int) -> tuple[float, ...]:

@@ -31,6 +31,7 @@ from decmesh.tabular.columns import (
     Floats,
     blocks,
 )
+from protocol.robot.quorum import shown_urgency
 
 LEFT_IN, RIGHT_IN, TOP_IN, BOTTOM_IN = 0.98, 0.78, 0.3, 0.62
 HEIGHT_IN_MAX = 11.0
@@ -186,7 +187,7 @@ def _draw_board(axes: Axes, scene: Scene, board: int, ticks_per_in: float) -> No
         if scene.own_timers and not scene.dense:
             _draw_round(axes, column, board, round_)
         if round_ > 0 and candidate != previous and not scene.dense:
-            w_deg = np.degrees(trajectory.urgency[row, board])
+            w_deg = np.degrees(shown_urgency(trajectory.urgency[row, board]))
             axes.annotate(
                 _fitting_label(
                     [f"{joints[candidate]} {w_deg:.3g}°", joints[candidate]], ticks_per_in
@@ -321,7 +322,7 @@ def _names(scene: Scene) -> list[str]:
 def _urgency(scene: Scene, board: int) -> str:
     if not scene.epochs.members[scene.row, board]:
         return "not voting"
-    w_rad = scene.epochs.w_rad[scene.row, board]
+    w_rad = shown_urgency(scene.epochs.w_rad[scene.row, board])
     return "w unknown" if np.isnan(w_rad) else f"w = {np.degrees(w_rad):.3g}°"
 
 

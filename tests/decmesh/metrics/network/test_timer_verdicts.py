@@ -20,7 +20,7 @@ pytestmark = pytest.mark.slow
 
 PLANS = int(os.environ.get("DECMESH_TIMER_PLANS", "12"))
 JOINTS = "ankle", "knee", "hip"
-PAIRS = [*product(["max-consensus", "event-triggered", "quorum"], ["plant", "free", "gossip"])][:-1]
+PAIRS = [*product(["max-consensus", "event-triggered", "quorum"], ["plant", "free", "gossip"])]
 COMMON = "run.duration_s=1", "unattended.how=braked"
 QUORUM = "election.protocol=quorum", "election.timer=free", "election.rounds=auto"
 BUS = "bus.kind=can-fd", "run.link_frame=compact"
@@ -44,9 +44,14 @@ def pasted(text):
     return re.findall(r"--set ([^\s,;]+)", text)
 
 
+def rounds(protocol, timer, number):
+    """A quorum with gossip needs four times as many."""
+    return f"election.rounds={number * (4 if (protocol, timer) == ('quorum', 'gossip') else 1)}"
+
+
 def random_robot(rng, protocol, timer):
     settings = [f"election.protocol={protocol}", f"election.timer={timer}", *rng.choice(NETWORKS)]
-    settings.append(f"election.rounds={rng.choice([6, 8, 12, 24])}")
+    settings.append(rounds(protocol, timer, rng.choice([6, 8, 12, 24])))
     if protocol == "event-triggered":
         settings.append(f"election.params.repeats={rng.randint(1, 4)}")
     spread_ms = rng.choice([0, 1, 2, 5]) * (timer != "plant")
@@ -67,7 +72,7 @@ def works_for_every_winner(settings):
 def test_loss_does_not_excuse_elections_that_fail_without_it(protocol, timer):
     rng = Random(f"{protocol} {timer}")
     robots = [random_robot(rng, protocol, timer) for _ in range(PLANS)]
-    robots.append([*robots[0][:2], *BUS, "bus.every_ticks=8", "election.rounds=6"])
+    robots.append([*robots[0][:2], *BUS, "bus.every_ticks=8", rounds(protocol, timer, 6)])
     failing = [each for each in robots if analysis(*each).failed_elections > 5]
     assert failing
     lossy = {tuple(each): analysis(*each, "link.loss=0.05") for each in failing}
@@ -136,14 +141,24 @@ def test_the_advice_of_check_repairs_event_triggered_elections(seed):
         ("add-module", 'do="plug", joint="neck", module="head"', "neck"),
     ],
 )
-def test_a_board_that_a_quorum_excludes_is_named_with_two_remedies(source, event, joint):
-    settings = *QUORUM, f"event=[{{at_s=0.23, {event}}}]"
+@pytest.mark.parametrize(
+    ("setting", "protocols"),
+    [
+        ("election.period_s=0.1", ["quorum"]),
+        ("election.period_s=0.02", ["quorum"]),
+        ("board.*.clock.skew_ppm=1001", ["quorum", "max-consensus"]),
+    ],
+)
+def test_a_board_that_a_quorum_excludes_is_named_with_remedies(
+    source, event, joint, setting, protocols
+):
+    settings = *QUORUM, setting, f"event=[{{at_s=0.23, {event}}}]"
     run = analysis(*settings, source=source)
     assert run.has_unprovoked_election_failures
     assert f"excluded {joint};" in run.election_failures.text
-    plant, gossip = run.election_failures.text.split(", or ")
-    for remedy in (plant, gossip):
+    for remedy, protocol in zip(run.election_failures.text.split(", or "), protocols, strict=True):
         repaired = analysis(*settings, *pasted(remedy), source=source)
+        assert repaired.trajectory.scenario.election.protocol == protocol
         assert not repaired.has_unprovoked_election_failures
         assert repaired.epochs.agreed()[-3:].all()
 
