@@ -13,6 +13,7 @@ from decmesh.tabular.columns import Flags, Integers
 from module_agent.firmware.failsafe.ankle_link import HOLD_DOWN_TIMEOUTS
 from module_agent.firmware.failsafe.parameters import failsafe_config
 from protocol.robot.biped import LEGS
+from protocol.robot.quorum import ZERO_URGENCY_MAX
 from protocol.robot.states import State
 
 _HEALTHY = (State.RUNNING, State.HOLDING, State.EXTRAPOLATING)
@@ -25,8 +26,9 @@ def paused(run: Trajectory, joint: str, rows: Integers) -> Flags:
         return np.zeros(len(rows), bool)
     hold_down_ticks = run.scenario.measures_roll * HOLD_DOWN_TIMEOUTS * _timeout_ticks(run)
     degraded = _degraded_between(run, rows - hold_down_ticks, rows)
-    epoch_rows = np.maximum(rows - (run.start_tick + rows) % run.scenario.election.period_ticks, 0)
-    pauses: Flags = degraded & (run.urgency[epoch_rows, run.joints.index(joint)] == 0.0)
+    board = run.joints.index(joint)
+    urgency = run.urgency[_opening_rows(run, board, rows), board]
+    pauses: Flags = degraded & (np.abs(urgency) <= ZERO_URGENCY_MAX)
     return pauses
 
 
@@ -47,6 +49,17 @@ def paused_winners(run: Trajectory, leg: int, elections: Epochs) -> Flags:
         is_ankle = run.candidate[latch[0], member] == ankle  # An ankle never pauses.
         unled[i] = not is_ankle and _degraded_between(run, first, latch)[0]
     return unled
+
+
+def _opening_rows(run: Trajectory, board: int, rows: Integers) -> Integers:
+    """Return the last opening up to each row. Only there does a board report its own urgency."""
+    period_ticks = run.scenario.election.period_ticks
+    if not run.scenario.election.has_own_timers:
+        return np.maximum(rows - (run.start_tick + rows) % period_ticks, 0)
+    first = max(int(rows.min()) - 2 * period_ticks, 0)  # A late tick can hide one opening.
+    openings = first + np.flatnonzero(run.round[first : rows.max() + 1, board] == 0)
+    latest: Integers = np.append(first, openings)[np.searchsorted(openings, rows, side="right")]
+    return latest
 
 
 def _can_pause(run: Trajectory) -> bool:

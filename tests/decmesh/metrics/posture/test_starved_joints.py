@@ -160,3 +160,17 @@ def test_a_leg_that_pauses_for_the_other_is_not_starved(fault):
     run = recordings.run("biped", *settings)
     assert not run.enabled[200:, run.joints.index("right_hip")].any()
     assert starved(run) == set()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("protocol", ["quorum", "max-consensus"])
+@pytest.mark.parametrize("offset_ms", [0, 30])
+def test_a_rebooted_board_that_pauses_on_its_own_timer_is_not_starved(protocol, offset_ms):
+    pytest.importorskip("mujoco")
+    reboot = '{at_s=0.01, do="unplug", joint="right_hip", duration_s=0.01}'
+    cut = '{at_s=0.05, do="cut", link="left_ankle-left_knee"}'
+    election = f"election.protocol={protocol}", "election.timer=gossip", "election.rounds=auto"
+    settings = "run.duration_s=3", f"board.*.clock.offset_ms={offset_ms}", *election
+    run = recordings.run("biped", *settings, f"event=[{reboot}, {cut}]")
+    assert not run.enabled[200:, run.joints.index("right_hip")].any()
+    assert starved(run) == set()
