@@ -4,6 +4,8 @@ The search covers start-up and two epochs, with every order of urgencies in each
 frame can be lost. A case can also let any frame be one tick old (delay or duplication), and let
 any board overrun or restart, in any number of ticks. It verifies that no tick has two enabled
 boards, and that the Python and C boards send the same bytes (`quorum_model`).
+
+The cases `gossip-*` have timers that gossip, and their own model (`gossip_search`).
 """
 
 import argparse
@@ -17,7 +19,8 @@ from msgspec.structs import replace
 from decmesh.scenario.load import load
 from module_agent.firmware.board import Board
 from protocol.robot.scenario import Controls, Scenario
-from tests.sim.quorum_model import BoardModel, Content, Input
+from tests.sim.gossip_search import GOSSIP_CASES, GossipSearch
+from tests.sim.quorum_model import BoardModel, Content, Input, Result
 
 EPOCHS = 2
 
@@ -47,17 +50,6 @@ CASES = {
     "4-star": Case((0, 1, 1), 4),
     "4-line": Case((0, 1, 2), 6),
 }
-
-
-class Result(NamedTuple):
-    """The size of a search, and its outcome."""
-
-    states: int
-    transitions: int
-    """Transitions of single boards, each of which ran on the firmware."""
-    winners: set[int]
-    """The boards that were enabled in some state."""
-    violation: str = ""
 
 
 Node = tuple[int, Content | None]
@@ -148,13 +140,14 @@ def main() -> int:
     parser = argparse.ArgumentParser(
         prog="python -m tests.sim.exhaustive", description=__doc__, formatter_class=formatter
     )
-    parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: {' '.join(CASES)}")
-    names = parser.parse_args().cases or CASES
-    if unknown := [name for name in names if name not in CASES]:
-        parser.error(f"unknown case {unknown[0]!r}; choose from {', '.join(CASES)}")
+    cases = CASES | GOSSIP_CASES
+    parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: {' '.join(cases)}")
+    names = parser.parse_args().cases or cases
+    if unknown := [name for name in names if name not in cases]:
+        parser.error(f"unknown case {unknown[0]!r}; choose from {', '.join(cases)}")
     failed = False
     for name in names:
-        result = Search(CASES[name]).run()
+        result = (Search if name in CASES else GossipSearch)(cases[name]).run()
         sizes = f"{result.states:,} states, {result.transitions:,} firmware transitions"
         print(f"{name}: {sizes}: {result.violation or 'no violation'}", flush=True)
         failed |= bool(result.violation)

@@ -66,6 +66,17 @@ class LocalState(NamedTuple):
     enabled: int
 
 
+class Result(NamedTuple):
+    """The size of a search, and its outcome."""
+
+    states: int
+    transitions: int
+    """Transitions of single boards, each of which ran on the firmware."""
+    winners: set[int]
+    """The boards that were enabled in some state."""
+    violation: str = ""
+
+
 class BoardModel:
     """The states of one board that have been reached so far. State 0 is a new board."""
 

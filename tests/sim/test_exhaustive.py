@@ -4,7 +4,8 @@ import pytest
 
 from module_agent.firmware import missed_deadline
 from tests.sim.exhaustive import CASES, Search, scenario_of
-from tests.sim.mutants import quorums
+from tests.sim.gossip_search import GOSSIP_CASES, GossipSearch
+from tests.sim.mutants import promises, quorums
 from tests.sim.quorum_model import BoardModel, Content, Input
 
 
@@ -45,3 +46,28 @@ def test_python_and_c_read_unusual_payloads_alike(payload, wins) -> None:
 def test_repeated_y_that_outlives_its_lease_is_detected(monkeypatch) -> None:
     monkeypatch.setattr(missed_deadline, "revokes_repeated_y", lambda _config, _tick: False)
     assert Search(CASES["3-overruns"]._replace(parents=(0,)), lambda _board: None).run().violation
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", GOSSIP_CASES)
+def test_no_tick_has_two_enabled_boards_with_gossip(name) -> None:
+    result = GossipSearch(GOSSIP_CASES[name]).run()
+    assert result.violation == ""
+    assert len(result.winners) > 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("mutant", "name"),
+    [
+        ("no-promise", "gossip-offsets"),
+        ("lease-from-win", "gossip-offsets"),
+        ("no-drift-margin", "gossip-drift"),
+        ("no-wait-after-boot", "gossip-restarts"),
+        ("no-boot-tag", "gossip-stale"),
+        ("votes-by-board", "gossip-stale"),
+    ],
+)
+def test_each_rule_of_the_promises_is_needed(mutant, name, monkeypatch) -> None:
+    monkeypatch.setattr(*promises.MUTANTS[mutant])
+    assert GossipSearch(GOSSIP_CASES[name]).run().violation
