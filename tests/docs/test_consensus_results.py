@@ -44,9 +44,9 @@ def measured_rows(command: str, folder: Path) -> list[dict[str, str]]:
     return list(csv.DictReader(table.read_text(encoding="utf-8").splitlines()))
 
 
-def documented_rows(title: str) -> list[list[str]]:
+def documented_rows(title: str, page: Path = PAGE) -> list[list[str]]:
     """Return the cells in the body of a section's only table."""
-    (body,) = re.findall(r"^\|-.*\n((?:\|.*\n)+)", section(PAGE, title), re.MULTILINE)
+    (body,) = re.findall(r"^\|-.*\n((?:\|.*\n)+)", section(page, title), re.MULTILINE)
     return [row.strip("| ").split(" | ") for row in body.splitlines()]
 
 
@@ -121,3 +121,12 @@ def test_failover_study_gives_the_documented_table(tmp_path: Path) -> None:
     assert len(measured) == 16
     assert "Verdict: INCONCLUSIVE (runs: 16 inconclusive)" in printed
     assert measured == [cell for row in documented_rows(title) for cell in row[1:]]
+
+
+def test_protocols_and_timers_give_the_tables_of_this_page_and_the_guide(capsys) -> None:
+    title = "Protocols and timers"
+    exec(command_of(title), {})  # noqa: S102 - the manual's own script
+    measured = [line.split() for line in capsys.readouterr().out.splitlines()]
+    guide = documented_rows("Never two leaders", CHAPTERS / "rounds.md")
+    assert measured[:4] == [["100", *row[2:]] for row in guide]
+    assert measured[4:] == [row[1:] for row in documented_rows(title)]

@@ -120,8 +120,8 @@ LIMITS = {
     'Quorum: `election.incomplete = "keep-last"`': [
         ("keep-last", "paper", "election.protocol=quorum", "election.rounds=auto", KEEP_LAST)
     ],
-    'Quorum: `election.timer = "gossip"`': [
-        ("gossip.*quorum", "survivor", "election.timer=gossip")
+    "Quorum with gossip: `clock.skew_ppm` beyond ±1000": [
+        ("skew_ppm", "survivor", "election.timer=gossip", "board.hip.clock.skew_ppm=1001")
     ],
     "Compact frames: Over 255 rounds": [
         ("255", "paper", COMPACT, "election.period_s=1", "election.rounds=256")

@@ -14,7 +14,8 @@ pytestmark = pytest.mark.slow
 
 ROUNDS = CHAPTERS / "rounds.md"
 HOSTS = CHAPTERS / "hosts.md"
-SESSIONS = [block for block in (*blocks(ROUNDS), *blocks(HOSTS)) if block.kind == "console"]
+RARE_FAILURES = blocks(CHAPTERS / "reference/exact-elections.md")[0]
+SESSIONS = [b for b in (*blocks(ROUNDS), *blocks(HOSTS), RARE_FAILURES) if b.kind == "console"]
 
 
 def command_of(title: str) -> str:
