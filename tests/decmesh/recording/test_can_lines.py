@@ -98,3 +98,10 @@ def test_the_report_names_each_line(tmp_path):
     (page,) = tmp_path.glob("a/**/*.html")
     text = page.read_text(encoding="utf-8")
     assert all(name in text for name in ("ankle-knee", "knee-hip", "peak load"))
+
+
+def test_a_long_first_window_has_all_its_frames():
+    run = simulated(load("can-fd", ["run.duration_s=12"]))
+    assert line_loads(run, slice(0, run.ticks), run.ticks)[0, 0] == pytest.approx(
+        run.bus.load.mean()
+    )

@@ -61,3 +61,10 @@ def test_the_runs_of_a_stress_test_are_decided_too(body, tmp_path):
     loaded = decmesh.Scenario("backpack", {"run.duration_s": 12.0})
     decmesh.stress(loaded, out=tmp_path / "backpack", **options)
     assert (tmp_path / "backpack/findings/no-fault.toml").exists()
+
+
+def test_faded_turns_do_not_waive_the_evidence_that_the_motion_settles(body, monkeypatch):
+    monkeypatch.setattr(durations, "DOUBLINGS", 0)
+    monkeypatch.setattr("decmesh.metrics.judging.extension.final_sway", lambda *_, **__: None)
+    analysis = RunAnalysis(run(body, *TURNS, "run.duration_s=10"), follow_up=FollowUpPolicy.TEST)
+    assert (analysis.follow_up.chatter_faded, analysis.status) == (True, "inconclusive")

@@ -10,6 +10,7 @@ import decmesh
 from decmesh.isolation.forks import call_isolated
 from decmesh.metrics import analysis as analysis_module
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.durations import failure_end
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.reading import read_recording
@@ -139,3 +140,46 @@ def test_a_fault_that_acts_only_after_the_end_is_not_lost(loss_s, status):
     cut = {"at_s": 5.9, "do": "cut", "link": "knee-hip", "duration_s": 0.15}
     loss = {"at_s": 5.95, "do": "loss", "link": "knee-hip", "loss": 0.1, "duration_s": loss_s}
     assert decmesh.run("paper", set={"run.duration_s": 6, "event": [cut, loss]}).status == status
+
+
+def test_a_follow_up_that_falls_within_the_run_decides_nothing():
+    run = simulated(scenario(f"{UNPLUG}, duration_s=0.02"))
+    fallen = simulated(scenario("at_s=0.1, do='unplug', joint='ankle'"))
+    assert fallen.end_tick < run.end_tick
+    assert followed(run, continued=lambda _ticks: fallen).status == "inconclusive"
+
+
+def test_the_duration_for_a_later_collapse_contains_it():
+    stops = "board.knee.stops={low_deg=-50, high_deg=50}"
+    short = scenario(UNPLUG, stops)
+    later_s = followed(simulated(short)).follow_up.simulated_s
+    longer = RunAnalysis(simulated(lengthened(short, failure_end(short, later_s))))
+    assert longer.collapse.tick < longer.trajectory.end_tick
+    assert 3 + later_s == pytest.approx(longer.collapse.tick / 1000)
+
+
+@pytest.mark.parametrize(
+    ("setting", "duration_s", "status"),
+    [
+        ("link.trace=[[0, 0, 0], [0.5, 0, 0.01]]", 5, "pass"),
+        ("event=[{at_s=0.5, do='loss', loss=0.01}]", 20, "inconclusive"),
+        ("event=[{at_s=0.5, do='loss', loss=0.01}]", 21, "pass"),
+    ],
+)
+def test_a_program_without_a_follow_up_needs_a_run_that_is_long_enough(setting, duration_s, status):
+    settings = [setting, f"run.duration_s={duration_s}"]
+    with_program = load("paper", [*settings, "board.hip.command=['true']"])
+    run = replace(simulated(load("paper", settings)), scenario=with_program)
+    assert followed(run).status == status
+
+
+def test_the_last_state_of_a_trace_is_followed_and_named():
+    trace = "link.trace=[[0, 0, 0], [0.5, 2, 0]]"
+    found = followed(simulated(load("paper", [trace, "run.duration_s=1"]))).follow_up
+    assert found.simulated_s == 20
+    assert " 2 ms" in found.notes[0]
+
+
+def test_a_lasting_fault_is_followed_however_long_the_run_shows_it():
+    run = simulated(scenario("at_s=0.5, do='loss', loss=0.001", duration_s=21))
+    assert followed(run).follow_up.simulated_s == 20

@@ -6,7 +6,7 @@ import pytest
 
 from decmesh.metrics.judging.caveats import with_caveats
 from decmesh.metrics.judging.gates import verdict_gate
-from decmesh.metrics.judging.judgement import Reason, judge
+from decmesh.metrics.judging.judgement import Reason, errors_before_falls, judge
 from decmesh.metrics.judging.kinds import CATEGORIES, RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import judged
@@ -65,3 +65,8 @@ def test_a_result_stays_a_tuple_of_eight_fields():
     assert RequirementResult(*result) == result
     for restored in (RequirementResult(**result.as_json()), copy.deepcopy(result)):
         assert (restored, restored.status) == (result, "inconclusive")
+
+
+def test_a_failed_controller_is_named_before_the_fall_that_it_causes():
+    reasons = [Reason.of(RunVerdict(kind, "")) for kind in ("fall", "controller-fault")]
+    assert errors_before_falls(reasons) == reasons[::-1]

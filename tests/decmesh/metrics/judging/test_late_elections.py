@@ -30,3 +30,8 @@ def test_a_share_of_elections_is_violated_unless_a_spare_link_bridges_the_cut():
 
 def test_other_measures_keep_the_value_of_the_run():
     assert result_of("epochs == 20", 1.0, 2).met
+
+
+def test_a_long_wait_after_the_run_counts_although_its_fault_began_earlier():
+    result = result_of("leader_max_ms <= 4500", 5.0, 2.2)
+    assert (result.value, result.met) == (5002.0, False)

@@ -53,3 +53,10 @@ def test_without_a_repeat_only_a_recent_outage_counts(
     run = run_with(*events)
     assert run.fell
     assert joints_to_brake(run, {}, None, may_repeat=False) == joints
+
+
+def test_custom_code_is_not_run_again_for_a_hint(monkeypatch: pytest.MonkeyPatch) -> None:
+    settings = ["run.duration_s=3", f"event=[{unplug('knee', 0.1, 2.5)}]"]
+    run = RunMetrics(simulated(load("computed-torque", settings)))
+    monkeypatch.delattr("decmesh.metrics.judging.limp_fall.Simulation")
+    assert joints_to_brake(run, {}, None, may_repeat=True) == ("knee",)

@@ -95,3 +95,9 @@ def test_a_brown_out_violates_the_requirements_in_python_and_in_a_trial(brown_ou
     assert [result.summary["consensus"][key] for key in ("epochs", "enabled_0")] == [15, 0]
     problems = problems_of(Trial(load(str(brown_out)), Plan()).evaluate())
     assert [each.message.split()[0] for each in problems] == ["none_enabled", "agreed"]
+
+
+@pytest.mark.parametrize("duration_s", [0.28, 0.289, 0.29, 0.291, 0.3])
+def test_every_epoch_counts_once_wherever_an_outage_ends(duration_s):
+    run = RunMetrics(trajectory([outage(0.21, duration_s)]))
+    assert required_value(run, "agreed") == pytest.approx(run.epochs.agreed().sum() / 10)

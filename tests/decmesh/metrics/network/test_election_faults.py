@@ -179,6 +179,9 @@ def test_a_silent_link_is_named_once_for_both_directions():
     times = SimpleNamespace(silent_links=silent, boards=[punctual] * 3)
     text = election_failures(unmodelled, result.epochs, None, times).text
     assert text == "caused by the silent link knee-hip (0.25 s to 0.85 s)"
+    silent[1] = SilentLink("ankle-knee", "ankle", "knee", 0.55, 0.85, recovered=True)
+    failures = election_failures(unmodelled, result.epochs, None, times)
+    assert ("ankle-knee" in failures.text, failures.is_unprovoked) == (True, False)
 
 
 @pytest.mark.slow

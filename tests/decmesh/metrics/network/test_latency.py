@@ -4,6 +4,7 @@ import numpy as np
 import pytest
 
 from decmesh.metrics.network.latency import (
+    between_ns,
     decisions_ns,
     gaps_ns,
     spread,
@@ -13,6 +14,7 @@ from decmesh.metrics.network.latency import (
 )
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import Trajectory
+from tests.decmesh import recordings
 from tests.decmesh.recordings import recording, run
 
 
@@ -101,3 +103,14 @@ def test_waits_identify_the_last_board_and_its_lag(hotplug: Trajectory) -> None:
 def test_tick_duration_and_gap_add_up_to_the_tick_interval(hotplug: Trajectory) -> None:
     recorded = recording(hotplug)
     assert np.array_equal(ticks_ns(recorded)[:-1] + gaps_ns(recorded), np.diff(recorded.opened_ns))
+
+
+def test_one_unknown_timestamp_gives_no_latency() -> None:
+    times_ns = between_ns(np.array([0, 5, 5]), np.array([9, 0, 9]))
+    np.testing.assert_array_equal(times_ns, [np.nan, np.nan, 4])
+
+
+def test_a_single_board_is_always_last_and_has_no_lag() -> None:
+    run = recordings.run("chain", "body.modules=1", "socket=[]", "run.duration_s=0.01")
+    counts = waits(recordings.recording(run))
+    assert (counts.last.tolist(), np.isnan(counts.lag_ns).all()) == ([10], True)

@@ -1,12 +1,18 @@
 """Injected faults never blame a built-in protocol, and do not hide settings that fail alone."""
 
 import os
+from dataclasses import replace
 from random import Random
 
 import pytest
 
 import decmesh
 from decmesh.metrics.judging.kinds import Category
+from decmesh.metrics.network.election_suspects import Suspects
+from decmesh.metrics.network.failed_elections import FailedElections
+from decmesh.metrics.network.touched_elections import Reach, attribute_touched
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.scenario.load import load
 from protocol.robot.election_protocols import BUILT_IN_PROTOCOLS
 
 pytestmark = pytest.mark.slow
@@ -122,3 +128,21 @@ def test_each_leg_has_its_own_verdict(cut, slow):
         if each.kind == "failed-elections"
     }
     assert is_faulty == {cut: False, slow: True}
+
+
+def test_a_burst_setting_that_loses_no_frame_excuses_no_election():
+    cut = event(0.25, "cut", 0.1, link="knee-hip")
+    run = decmesh.run("paper", set=BRAKED | {"event": [cut]}, follow_up=False).ticks
+    harmless = replace(run, scenario=load("paper", ["link.burst_end=0.5"]), events=[])
+    assert Suspects.of(harmless, None, None).losses == []
+    assert RunMetrics(harmless).has_unprovoked_election_failures
+
+
+def test_a_light_loss_excuses_the_elections_that_a_delay_leaves():
+    keys = {"link": [{"link": "knee-hip", "loss": 0.01}], "run.duration_s": 20}
+    keys["event"] = [event(0, "delay", 8, link="ankle-knee", delay_ms=2)]
+    run = decmesh.run("paper", set=keys, follow_up=False)
+    failed = FailedElections(run.ticks, run.epochs)
+    attribute_touched(failed, Suspects.of(run.ticks, None, None), Reach(losses=None), None)
+    assert failed.rows.max() > 80
+    assert not failed.unexplained.any()
