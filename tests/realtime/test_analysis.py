@@ -1,6 +1,7 @@
 """`check`, warnings and election times agree with a realtime robot on a simulated wall clock."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -8,6 +9,7 @@ import pytest
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.network.election_faults import election_failures
 from decmesh.metrics.network.election_latency import election_latency
+from decmesh.metrics.network.election_suspects import missed_deadlines
 from decmesh.scenario.load import load
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.loop_delay import loop_delay_ticks, lumped_ticks_max
@@ -138,3 +140,12 @@ def test_a_punctual_plant_is_not_blamed_for_failed_elections():
     failures = election_failures(recording.trajectory, recording.epochs, None, recording.realtime)
     assert "loss" in failures.text
     assert "gaps" not in failures.text
+
+
+def test_skipped_periods_reach_every_election_within_them():
+    run = SimpleNamespace(scenario=realtime("realtime.rate_hz=250"), tick_s=0.001)
+    board = SimpleNamespace(
+        due_s=np.array([0.096, 0.26]), skipped=np.array([0, 40]), late=np.zeros(2, bool)
+    )
+    missed = missed_deadlines(run, SimpleNamespace(boards=[board] * 3), np.arange(0, 400, 100))
+    assert missed.tolist() == [False, True, True, False]

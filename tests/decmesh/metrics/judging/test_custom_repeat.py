@@ -5,6 +5,7 @@ import os
 import subprocess
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -175,3 +176,12 @@ def test_a_launcher_never_sees_a_copy_of_an_installed_project(folder, is_editabl
     monkeypatch.setattr("decmesh.metrics.judging.custom_repeat.may_install", lambda *_: True)
     monkeypatch.setattr("decmesh.metrics.judging.custom_repeat.is_installed", lambda _: is_editable)
     assert (call_again(Path.cwd, 600, load("paper"))[0] == folder) == is_editable
+
+
+def test_a_repeat_waits_until_a_seed_from_the_clock_differs(monkeypatch):
+    waits_s = []
+    clock = SimpleNamespace(time=lambda: 100.25, sleep=waits_s.append)
+    monkeypatch.setattr(repeatability, "time", clock)
+    for elapsed_s in (0.1, 0.5):
+        repeatability.await_next_second(elapsed_s)
+    assert waits_s == pytest.approx([0.75 + repeatability.COARSE_CLOCK_LAG_S, 0.0])

@@ -5,9 +5,9 @@ import copy
 import pytest
 
 from decmesh.metrics.judging.caveats import with_caveats
-from decmesh.metrics.judging.gates import verdict_gate
+from decmesh.metrics.judging.gates import binding_follow_up, verdict_gate
 from decmesh.metrics.judging.judgement import Reason, errors_before_falls, judge
-from decmesh.metrics.judging.kinds import CATEGORIES, RunVerdict, VerdictKind
+from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import judged
 from decmesh.metrics.judging.verdict_text import verdict_text
@@ -70,3 +70,9 @@ def test_a_result_stays_a_tuple_of_eight_fields():
 def test_a_failed_controller_is_named_before_the_fall_that_it_causes():
     reasons = [Reason.of(RunVerdict(kind, "")) for kind in ("fall", "controller-fault")]
     assert errors_before_falls(reasons) == reasons[::-1]
+
+
+def test_a_fatal_follow_up_fails_a_test_although_late_faults_are_allowed():
+    judgement = judge("complete", [Reason(Category.LATER_FAILURE, "it fell", "late-fault")])
+    gate = verdict_gate(allow=["late-fault"])
+    assert (judgement.status(gate), judgement.status(binding_follow_up(gate))) == ("pass", "fail")

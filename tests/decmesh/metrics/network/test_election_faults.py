@@ -225,3 +225,11 @@ def test_a_slow_clock_does_not_excuse_a_faulty_rule():
 
     settings = {"election": AllWin, "run.duration_s": 0.7, "board.knee.clock.skew_ppm": -1}
     assert warning(**settings).endswith("the cause is unknown, check the custom election")
+
+
+def test_a_sensor_fault_of_the_winner_alone_excuses_its_election():
+    off = event(0.2, "sensor", 0.1, joint="hip", sensor="encoder", fault="off")
+    settings = {"run.duration_s": 0.5, "election.rounds": 60, "board.hip.reference_deg": 40}
+    result = decmesh.run("paper", set=BRAKED | settings | {"event": [off]}, follow_up=False)
+    assert result.epochs.enabled_boards[2] == 0
+    assert not election_failures(result.ticks, result.epochs, None).is_unprovoked

@@ -3,6 +3,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from decmesh.metrics.judging.requirements import required_value
 from decmesh.metrics.network.latency import (
     between_ns,
     decisions_ns,
@@ -12,6 +13,8 @@ from decmesh.metrics.network.latency import (
     transit_times_ns,
     waits,
 )
+from decmesh.metrics.network.plugs import plug_timings
+from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import Trajectory
 from tests.decmesh import recordings
@@ -114,3 +117,16 @@ def test_a_single_board_is_always_last_and_has_no_lag() -> None:
     run = recordings.run("chain", "body.modules=1", "socket=[]", "run.duration_s=0.01")
     counts = waits(recordings.recording(run))
     assert (counts.last.tolist(), np.isnan(counts.lag_ns).all()) == ([10], True)
+
+
+def test_failed_elections_give_an_in_process_run_no_wall_latency() -> None:
+    run = RunMetrics(recordings.run("lossy", "run.duration_s=1"))
+    assert run.failed_elections
+    assert required_value(run, "wall_latency_p99_ms") is None
+
+
+def test_a_board_that_never_drove_does_not_get_the_time_of_its_successor() -> None:
+    outages = (f"{{at_s={t}, do='unplug', joint='hip', duration_s=0.01}}" for t in (0.1, 0.115))
+    run = recordings.run("paper", "run.duration_s=0.2", f"event=[{', '.join(outages)}]")
+    for part in (run, run.rows(slice(50, 200))):
+        assert [plug.first_torque_s is None for plug in plug_timings(part, None)] == [True, False]
