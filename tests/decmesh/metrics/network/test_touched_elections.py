@@ -13,13 +13,35 @@ from decmesh.metrics.network.failed_elections import FailedElections
 from decmesh.metrics.network.touched_elections import Reach, attribute_touched
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.load import load
-from protocol.robot.election_protocols import BUILT_IN_PROTOCOLS
+from protocol.robot.election_protocols import BUILT_IN_PROTOCOLS, find_protocol
 
 pytestmark = pytest.mark.slow
 PLANS = int(os.environ.get("DECMESH_ELECTION_PLANS", "36"))
 BRAKED = {"unattended.how": "braked", "run.duration_s": 1.5}
+LATE_HIP = "board.hip.clock.offset_ms"
 HEAD = {"at_s": 0.05, "do": "plug", "joint": "neck", "module": "head"}
 JOINTS = ("ankle", "knee", "hip")
+
+
+def slow_bus(protocol, timer):
+    """Return a robot whose rounds would just suffice without its bus."""
+    rounds = find_protocol(protocol, timer=timer, period_ticks=100).rounds_needed(2)
+    election = {"election.protocol": protocol, "election.timer": timer, "election.rounds": rounds}
+    return "can-fd", election | {"bus.every_ticks": 8, "bus.kind": "can", "bus.bit_rate": 500_000}
+
+
+BROKEN = [
+    *(
+        slow_bus(name, timer)
+        for name in BUILT_IN_PROTOCOLS
+        for timer in ("plant", "free", "gossip")
+    ),
+    *(
+        ("paper", {"election.protocol": name, "election.timer": "free", LATE_HIP: 9})
+        for name in BUILT_IN_PROTOCOLS
+    ),
+    *(("wireless", {"election.rounds": 2, "election.range": reach}) for reach in (1, 2)),
+]
 
 
 def event(at_s, do, duration_s, **keys):
@@ -109,6 +131,15 @@ def test_a_module_may_leave_during_the_rounds():
 @pytest.mark.parametrize("fault", [{}, {"link.delay_ms": 1}, {"link.loss": 0.5}])
 def test_settings_that_fail_without_faults_fail_with_them(fault):
     assert failures("can-fd", {"bus.every_ticks": 4, **fault}).is_unprovoked
+
+
+@pytest.mark.parametrize(("name", "settings"), BROKEN)
+def test_no_fault_passes_a_broken_protocol_medium_or_timer(name, settings):
+    rng = Random(repr(settings))
+    settings = settings | {"run.duration_s": 1, "run.seed": rng.randrange(1000)}
+    for fault in ({}, {"link.loss": rng.choice([0.01, 0.1, 0.3])}, {"link.delay_ms": 1}):
+        reasons = decmesh.run(name, set=settings | fault).summary["reasons"]
+        assert "faulty-elections" in {each["category"] for each in reasons}, fault
 
 
 @pytest.mark.parametrize(("cut", "slow"), [("left", "right"), ("right", "left")])
