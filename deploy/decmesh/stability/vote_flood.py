@@ -10,7 +10,7 @@ from heapq import heappop, heappush
 from itertools import pairwise, product
 from math import gcd, inf
 
-from decmesh.scenario.messages.clock_notes import has_skew, timer_spread_ticks
+from decmesh.scenario.timers import has_skew, timer_spread_ticks
 from protocol.robot.network import Link
 from protocol.robot.scenario import Scenario
 
@@ -33,7 +33,7 @@ def rounds_suffice(robot: Scenario, ages: dict[Link, int]) -> bool:
     The usual bound adds the largest offset and each gap of the bus, which need not coincide.
     """
     rounds, phases = robot.election.rounds, len(robot.election.active_protocol.phases)
-    delays = {link: max(age + 1 - _every_ticks(robot), 0) for link, age in ages.items()}
+    delays = {link: max(age + 1 - robot.bus_every_ticks, 0) for link, age in ages.items()}
     limits = (rounds * phase // phases for phase in range(phases + 1))
     return all(_floods(robot, delays, range(*each), 0) for each in pairwise(limits))
 
@@ -46,12 +46,12 @@ def missed_boards(robot: Scenario, delays: dict[Link, int], openings: list[int])
 
 def neighbour_lag_ticks_max(robot: Scenario) -> float:
     """Return how far a free timer may lag behind a neighbour's, if their link has no delay."""
-    return vote_repeats(robot) - _every_ticks(robot)
+    return vote_repeats(robot) - robot.bus_every_ticks
 
 
 def _floods(robot: Scenario, delays: dict[Link, int], rounds: range, slip_ticks: int) -> bool:
     """Try each winner, and each tick of the bus's interval in which an epoch can begin."""
-    election, every_ticks = robot.election, _every_ticks(robot)
+    election, every_ticks = robot.election, robot.bus_every_ticks
     offsets = [board.clock.offset_ticks * election.has_own_timers for board in robot.boards]
     if election.timer == "gossip":  # A vote opens the epoch of its receiver.
         offsets = [min(offsets)] * len(offsets)
@@ -69,7 +69,7 @@ def _floods(robot: Scenario, delays: dict[Link, int], rounds: range, slip_ticks:
 def sufficient_repeats(robot: Scenario) -> int:
     """Return a number with which a vote crosses every link, whatever its delay."""
     is_free = robot.election.timer == "free"
-    return _every_ticks(robot) + is_free * (timer_spread_ticks(robot) + has_skew(robot))
+    return robot.bus_every_ticks + is_free * (timer_spread_ticks(robot) + has_skew(robot))
 
 
 def vote_repeats(robot: Scenario) -> float:
@@ -77,10 +77,6 @@ def vote_repeats(robot: Scenario) -> float:
     election, repeats = robot.election, robot.election.params.get("repeats", 1)
     is_limited = election.rule is None and election.active_protocol.may_stay_silent
     return repeats if is_limited and isinstance(repeats, int | float) else inf
-
-
-def _every_ticks(robot: Scenario) -> int:
-    return 1 if robot.bus is None else robot.bus.every_ticks
 
 
 def _unreached(
@@ -101,7 +97,7 @@ def _unreached(
         for other in robot.adjacency[board]:
             delay_ticks = delays.get((board, other), 0)
             sent_tick = max(first_tick, openings[other] + slip_ticks - delay_ticks)
-            sent_tick += -sent_tick % _every_ticks(robot)
+            sent_tick += -sent_tick % robot.bus_every_ticks
             if sent_tick < min(first_tick + repeats, openings[board] + rounds + slip_ticks):
                 heappush(queue, (sent_tick + delay_ticks + 1, other))
     return set(range(len(openings))) - reached

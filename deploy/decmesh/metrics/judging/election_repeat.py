@@ -24,11 +24,8 @@ from decmesh.metrics.network.election_faults import fault_free_variants
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import Simulation
 from decmesh.scenario.lengthening import can_last, lengthened
-from decmesh.scenario.messages.clock_notes import (
-    free_drift_ppm,
-    free_timer_remedy,
-    leases_can_overlap,
-)
+from decmesh.scenario.messages.clock_notes import free_timer_remedy
+from decmesh.scenario.timers import free_drift_ppm, leases_can_overlap
 from decmesh.stability.rounds import election_remedy
 from module_agent.assembly import CustomParts
 from protocol.robot.scenario import BoardSettings, Scenario
