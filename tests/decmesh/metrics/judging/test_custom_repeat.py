@@ -17,7 +17,7 @@ from decmesh.isolation.machine_errors import MachineError
 from decmesh.isolation.real_folder import in_real_folders, notes_printed_afterwards
 from decmesh.metrics.judging import repeatability
 from decmesh.metrics.judging.custom_repeat import call_again
-from decmesh.metrics.judging.repeatability import Reproduction
+from decmesh.metrics.judging.repeatability import Reproduction, await_next_second
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from tests.commands import decmesh
@@ -183,5 +183,5 @@ def test_a_repeat_waits_until_a_seed_from_the_clock_differs(monkeypatch):
     clock = SimpleNamespace(time=lambda: 100.25, sleep=waits_s.append)
     monkeypatch.setattr(repeatability, "time", clock)
     for elapsed_s in (0.1, 0.5):
-        repeatability.await_next_second(elapsed_s)
+        await_next_second(elapsed_s)
     assert waits_s == pytest.approx([0.75 + repeatability.COARSE_CLOCK_LAG_S, 0.0])

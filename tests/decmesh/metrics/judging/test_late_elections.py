@@ -32,6 +32,10 @@ def test_other_measures_keep_the_value_of_the_run():
     assert result_of("epochs == 20", 1.0, 2).met
 
 
-def test_a_long_wait_after_the_run_counts_although_its_fault_began_earlier():
-    result = result_of("leader_max_ms <= 4500", 5.0, 2.2)
-    assert (result.value, result.met) == (5002.0, False)
+def test_a_long_wait_that_begins_after_the_run_violates_its_limit():
+    """The deaf hip blocks the quorum only once it is the most urgent board."""
+    cut = "event=[{at_s=0.35, do='cut', link='knee-hip', one_way=true}]"
+    settings = ["election.protocol=quorum", "require=['leader_max_ms <= 500']", cut]
+    run = simulated(load("paper", [*settings, "run.duration_s=0.5", "board.knee.reference_deg=5"]))
+    analysis = RunAnalysis(run, follow_up=FollowUpPolicy.BUILT_IN)
+    assert (analysis.failed_elections, analysis.requirements[0].met) == (0, False)

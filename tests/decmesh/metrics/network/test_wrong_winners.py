@@ -2,10 +2,13 @@
 
 # ruff: noqa: F811 - the tests take an imported fixture
 
+from dataclasses import replace
+
 import pytest
 
 import decmesh
 from decmesh.controller import Candidate, Vote
+from decmesh.metrics.network.wrong_winners import wrong_winner_line
 from tests.decmesh.metrics.network.test_lost_votes import Correct
 from tests.module_agent.step.projects import _cache, needs_compiler, project  # noqa: F401
 
@@ -73,3 +76,8 @@ def test_correct_elections_give_no_warning_under_faults(project, seed):
     faults = {"run.seed": seed, "link.loss": 0.3, "event": events}
     assert warnings(project / "robot.toml", faults) == []
     assert warnings("hysteresis", faults) == []
+
+
+def test_a_run_without_recorded_estimates_is_judged_too():
+    result = decmesh.run("paper", set=BRIEF | {"election": FixedWinner})
+    assert wrong_winner_line(replace(result.ticks, estimate=None), result.epochs, None)
