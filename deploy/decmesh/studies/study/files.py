@@ -17,6 +17,8 @@ from decmesh.studies.study.task import SUMMARY, Row
 RUNS = "runs"
 NESTED = SUMMARY, EVIDENCE, RANKED_VALUES
 """The keys of a row that are not columns."""
+APPENDED = STATUS, "failed_elections", "left_failed_elections", "right_failed_elections"
+"""The last columns, in the order of their release, so that the others keep their positions."""
 
 
 def write_scenario(source: str, settings: Sequence[str], file: Path) -> None:
@@ -42,7 +44,7 @@ def row_columns(study_rows: Sequence[Row]) -> dict[str, Column]:
     """Return the columns of `runs.csv`."""
     rows = [row | requirement_columns(row) for row in study_rows]
     names = dict.fromkeys(name for row in rows for name in row if name not in NESTED)
-    ordered = sorted(names, key=lambda name: name == STATUS)  # The others keep their positions.
+    ordered = sorted(names, key=lambda name: APPENDED.index(name) if name in APPENDED else -1)
     return {name: _column([row.get(name) for row in rows]) for name in ordered}
 
 
