@@ -83,3 +83,22 @@ def test_custom_code_that_a_version_could_not_follow_up_is_repeated(name, is_kep
     assert is_reused(SCENARIO_RUNS, task, entry)
     entry["evidence"]["reasons"] = [[Category.UNTESTED.value, "late-fault"]]
     assert is_reused(SCENARIO_RUNS, task, entry) == is_kept
+
+
+@pytest.mark.parametrize(("joint", "is_kept"), [("leader", False), ("j4", True)])
+def test_an_earlier_failover_is_repeated_if_a_board_was_isolated(joint, is_kept):
+    unplug = f'event=[{{at_s=2.695, do="unplug", joint="{joint}", duration_s=0.1}}]'
+    scenario = load("chain", ["body.modules=4", "failsafe.rules=4", "run.duration_s=3", unplug])
+    task = StudyTask(0, scenario, further=False)
+    assert is_reused(SCENARIO_RUNS, task, SCENARIO_RUNS.task(task) | {RULES: 17}) == is_kept
+
+
+def test_a_row_without_failed_elections_is_repeated_only_if_they_are_requested():
+    task = StudyTask(0, load("paper", ["run.duration_s=0.1"]), further=False)
+    entry = SCENARIO_RUNS.task(task) | {RULES: 17}
+    del entry["failed_elections"]
+    assert is_reused(SCENARIO_RUNS, task, entry)
+    required = load("paper", ["run.duration_s=0.1", "require=['failed_elections == 0']"])
+    for change in ({"measured": ("failed_elections",)}, {"scenario": required}):
+        with pytest.raises(KeyError):
+            SCENARIO_RUNS.decode(task._replace(**change), entry)
