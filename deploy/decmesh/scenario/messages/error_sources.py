@@ -90,6 +90,12 @@ def _of_setting(
 
 
 def _with_suggestion(key: str, reason: str, joints: list[str], *, is_last: bool) -> str:
-    """Suggest whole keys. An event keeps the advice for its own type."""
+    """Suggest whole keys. An event keeps the advice for its own type.
+
+    A key of another table may mean something else, so it does not replace the table's own keys.
+    """
     similar = [] if is_last and key.startswith("event.") else similar_keys(key, joints)
+    table, own_keys = key.rpartition(".")[0], reason.partition("choose from ")[2]
+    if similar and is_last and own_keys and not similar[0].startswith(table):
+        return f"{UNKNOWN}; {did_you_mean(similar)} If not, choose from {own_keys}"
     return f"{UNKNOWN}; {did_you_mean(similar)}" if similar else reason

@@ -21,6 +21,7 @@ SYNONYMS = {
     "te": "period",
     "t_e": "period",
     "epoch": "period",
+    "boot": "startup",
 }
 _UNIT = re.compile(
     r"(_(per|sqrt|[mun]?s|s2|sec|seconds|[cm]?m|m2|nm?|rad|deg|k?g|[km]?hz|ppm|ticks|percent))+$"

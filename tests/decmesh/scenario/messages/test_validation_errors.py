@@ -95,7 +95,7 @@ def test_a_key_that_was_assigned_in_python_is_named():
     ],
 )
 def test_a_wrong_key_suggests_the_right_one(wrong, right):
-    assert errors_of(f"{wrong}=1").endswith(f"; did you mean {right!r}?")
+    assert f"; did you mean {right!r}?" in errors_of(f"{wrong}=1")
 
 
 @pytest.mark.slow
@@ -180,3 +180,16 @@ def test_a_line_that_joins_the_last_table_gets_its_fix(tmp_path, line, fix):
     file = tmp_path / "robot.toml"
     file.write_text(f'extends = "paper"\n[run]\nseed = 2\n{line}\n')
     assert errors_of(source=str(file)).endswith(fix)
+
+
+@pytest.mark.parametrize(
+    ("setting", "key"),
+    [
+        ("failsafe.enabled=false", "mode"),
+        ("election.clock=gossip", "timer"),
+        ("board.hip.clock.boot_ms=30", "start_up_ms"),
+        ("network.loss=0.1", "link.loss"),
+    ],
+)
+def test_a_key_of_another_table_does_not_hide_the_fitting_one(setting, key):
+    assert key in errors_of(setting)

@@ -35,6 +35,8 @@ def test_a_line_defines_receiver_sender_and_rounds(tmp_path: Path) -> None:
         ("# leg\nankle ankle\n", "leg.arcs: no arcs"),
         ("a b\nb a\n\na b 2\n", "leg.arcs:4: duplicate arc"),
         ("source,target\na,b\n\n,a\n", "leg.arcs:4: column 1"),
+        ("parent,child\na,b\nb,c\nc,d\n", "leg.arcs:1: .*source and target"),
+        ("V1,V2,length\na,b,0.4\nb,c,0.5\n", "leg.arcs:1: .*source and target"),
         ("<graphml><graph", "leg.arcs: invalid GraphML"),
         ('<!DOCTYPE a [<!ENTITY b "c">]><graphml/>', "entities"),
         pytest.param("a b\n" * 300_000, "limit", id="oversized"),
