@@ -142,6 +142,12 @@ class Browser:
         self.ask("Input.dispatchKeyEvent", type="keyDown", text=text, **details)
         self.ask("Input.dispatchKeyEvent", type="keyUp", **details)
 
+    def type(self, text: str) -> None:
+        """Type into the element that has the focus, one key at a time."""
+        for character in text:
+            self.ask("Input.dispatchKeyEvent", type="keyDown", key=character, text=character)
+            self.ask("Input.dispatchKeyEvent", type="keyUp", key=character)
+
     def screenshot(self) -> bytes:
         """Return the window as a PNG file."""
         return base64.b64decode(self.ask("Page.captureScreenshot")["data"])

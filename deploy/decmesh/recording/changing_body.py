@@ -44,6 +44,13 @@ def empty_sockets(run: Trajectory, rows: slice) -> Flags:
     return empty
 
 
+def used_joints(run: Trajectory) -> list[int]:
+    """Return all joints except the sockets that never had a module."""
+    filled = {event.link for _, event in run.events if isinstance(event, Refit)}
+    unused = run.scenario.sockets - filled
+    return [joint for joint in range(len(run.joints)) if joint not in unused]
+
+
 def measure_body(
     run: Trajectory,
     states: Integers,

@@ -107,3 +107,9 @@ def test_twelve_modules_fit_with_any_number_of_faulty_links(count):
     lines = printed(chain(12, LOSS, faults))
     assert len(lines) <= 23
     assert sum("delay" in line for line in lines) == count
+
+
+def test_the_full_form_of_top_merges_the_counters_too():
+    boards = [board_status(f"j{n}", counters=dict.fromkeys(ROUTINE, n)) for n in range(1, 6)]
+    (line,) = merged_counters(boards)
+    assert [*render_status(robot_status(boards=boards), compact=False)][-1] == line

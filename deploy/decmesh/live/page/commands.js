@@ -84,7 +84,10 @@ export function connectRobot(robot) {
 }
 
 export function connectToolbar() {
-  onSubmit(document.getElementById("console"));
+  const commandLine = document.getElementById("console");
+  onSubmit(commandLine);
+  // The next command replaces this one, and Enter repeats it.
+  commandLine.addEventListener("submit", () => document.getElementById("line").select());
   for (const button of document.querySelectorAll("#time button")) button.addEventListener("click", () => send(button.dataset.command));
   document.getElementById("pace").addEventListener("change", (event) => send(`pace ${event.target.value}`));
 }

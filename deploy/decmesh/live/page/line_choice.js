@@ -8,12 +8,12 @@ function onePerColour(boards, selected, limit) {
 
 /**
  * Return the indices of the lines to draw. The selected board takes the place of another of its colour.
- * If there are too many, those without values, such as a free socket's, are the first to make room.
+ * Lines without values, such as those of a free socket, are omitted.
  */
 export function chooseLines({ names, boards, holders }, selected, hasValues, limit) {
-  if (!boards.length) return [...names.keys()];
+  if (!boards.length) return [...names.keys()].filter(hasValues);
   let chosen = boards.filter((board) => board === selected || !holders.includes(board));
-  if (chosen.length > limit) chosen = chosen.filter((board) => hasValues(boards.indexOf(board)));
+  chosen = chosen.filter((board) => hasValues(boards.indexOf(board)));
   if (chosen.length > limit) chosen = [...new Set([...onePerColour(chosen, selected, limit), ...chosen])].slice(0, limit);
   return [...boards.keys()].filter((line) => chosen.includes(boards[line]));
 }

@@ -19,6 +19,7 @@ from decmesh.metrics.injected.faults import (
 )
 from decmesh.metrics.injected.history import fault_history
 from decmesh.metrics.injected.merged_faults import merged_faults
+from decmesh.recording.changing_body import used_joints
 from decmesh.recording.time_range import EXCERPT
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.messages.link_notes import link_notes, trace_advice
@@ -148,7 +149,8 @@ def _board_spans(trajectory: Trajectory) -> Iterator[Span]:
     A fault is labelled with its code.
     """
     looks, start = _state_looks(trajectory.scenario), trajectory.start_tick
-    for board, joint in enumerate(trajectory.scenario.joints):
+    for board in used_joints(trajectory):
+        joint = trajectory.joints[board]
         spans = [
             Span(joint, start + first, start + end, kind, label)
             for state, (kind, label) in looks.items()
