@@ -23,11 +23,13 @@ from decmesh.metrics.judging.verdicts import overlapping_leases
 from decmesh.metrics.network.election_faults import fault_free_variants
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import Simulation
+from decmesh.scenario.automatic_rounds import wireless_rounds
 from decmesh.scenario.lengthening import can_last, lengthened
 from decmesh.scenario.messages.clock_notes import free_timer_remedy
 from decmesh.scenario.timers import free_drift_ppm, leases_can_overlap
-from decmesh.stability.rounds import election_remedy
+from decmesh.stability.rounds import election_remedy, round_overrides
 from module_agent.assembly import CustomParts
+from protocol.process.shell import set_options
 from protocol.robot.scenario import BoardSettings, Scenario
 
 LATER_S = 60.0
@@ -133,7 +135,12 @@ def _has_unexplained_failures(metrics: RunMetrics) -> bool:
 def _remedy(robot: Scenario) -> str:
     if robot.election.enabled and leases_can_overlap(robot):
         return free_timer_remedy(robot)
-    return election_remedy(robot, with_slips=True)
+    if robot.election.air is None:
+        return election_remedy(robot, with_slips=True)
+    # The analysis assumes typical urgencies, and can advise too few rounds or none.
+    if (rounds := wireless_rounds(robot)) > robot.election.rounds:
+        return f"use {set_options(round_overrides(robot, rounds))}"
+    return election_remedy(robot) or "increase election.rounds, or reduce election.noise"
 
 
 def _without_overruns(board: BoardSettings) -> BoardSettings:

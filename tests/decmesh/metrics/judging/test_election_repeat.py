@@ -43,6 +43,13 @@ def judged(words, policy=FollowUpPolicy.TEST, allow=()):
     return RunAnalysis(simulated(robot(words)), follow_up=policy, allow=allow)
 
 
+def remedy_of(analysis):
+    assert analysis.status == "fail"
+    return " ".join(
+        re.findall(r"--set (\S+)", analysis.judgement.counted(analysis.gate)[0].message)
+    )
+
+
 def forbid_repeats(monkeypatch):
     monkeypatch.delattr("decmesh.metrics.judging.follow_up_run.failures_without_faults")
 
@@ -79,8 +86,14 @@ def test_a_fault_excuses_only_the_elections_of_a_sound_robot(words, status):
 def test_settings_that_break_after_the_run_fail_a_test_until_its_remedy_is_used(words):
     analysis = judged(words)
     assert (analysis.failed_elections, analysis.status) == (0, "fail")
-    remedy = re.findall(r"--set (\S+)", analysis.judgement.reasons[0].message)
-    assert judged(" ".join([words, *remedy])).status == "pass"
+    assert judged(f"{words} {remedy_of(analysis)}").status == "pass"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("reach", [1, 2])
+def test_the_remedy_of_a_wireless_repeat_works(reach):
+    words = f"wireless election.rounds=2 election.range={reach} link.loss=0.3"
+    assert judged(f"{words} {remedy_of(judged(words))}").status == "pass"
 
 
 @pytest.mark.slow

@@ -57,6 +57,7 @@ def failed_in(duration_s, name, settings):
     return RunMetrics(simulated(scenario)).failed_elections
 
 
+@pytest.mark.filterwarnings("ignore:trace of link")
 @pytest.mark.parametrize("seed", range(ROBOTS))
 def test_a_test_fails_exactly_the_robots_whose_elections_fail_repeatedly(seed):
     name, settings = random_robot(seed)
