@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 import pytest
 
+from decmesh import load
 from decmesh.cli.study_runner import open_study
 from decmesh.studies.study.row_judgement import STATUS, study_status
 from protocol.process.exit_codes import ExitCode
@@ -24,6 +25,19 @@ event = [{at_s = 2.8, do = "loss", loss = 0.01, duration_s = 0.01}]
 """
 """It passes, but only after a follow-up."""
 CLAIM = 'extends = "paper"\nrun.duration_s = 3\nrun.tick_ms = 5\ntolerate.loss = "1%"\n'
+KILLED_LATER = """
+import os
+
+class Law:
+    def __init__(self, config):
+        pass
+
+    def torque_nm(self, seen):
+        if seen.tick == 1500:
+            os.kill(os.getpid(), 9)
+        load = seen.body.supported
+        return -(load.mass_kg * 9.81 * load.x_m + 60 * seen.error_rad + 20 * seen.rate_rad_s)
+"""
 FOLLOW_UP = "decmesh.metrics.analysis.simulate_follow_up"
 RESULT = "decmesh.sweep.journal.Journal.write"
 BATCH = "decmesh.studies.study.run.Study.run"
@@ -92,6 +106,37 @@ def test_a_run_that_is_stopped_in_its_follow_up_is_recovered_with_its_options(tm
     assert (done.returncode, summary.exists()) == (ExitCode.STOPPED, False)
     decmesh("recover", "out", cwd=tmp_path)
     assert json.loads(summary.read_text())["status"] == "fail"
+
+
+def summary_in(folder):
+    return json.loads((folder / "summary.json").read_text())
+
+
+@needs_linux("the fork server")
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("robot", "recovered"),
+    [
+        ("paper", "pass"),
+        ("paper --set board.*.initial_deg=0.1 --set board.ankle.servo.ki_per_s=4", "fail"),
+        ("computed-torque", "inconclusive"),
+    ],
+)
+def test_a_stopped_strict_run_is_inconclusive_until_it_is_followed_up(robot, recovered, tmp_path):
+    command = f"run {robot} --twin --strict --duration 1 --out out"
+    done = decmesh(*command.split(), cwd=tmp_path, env=interrupting(FOLLOW_UP, 1))
+    assert (done.returncode, load(tmp_path / "out").status) == (ExitCode.STOPPED, "inconclusive")
+    decmesh("recover", "out", cwd=tmp_path)
+    assert summary_in(tmp_path / "out")["status"] == load(tmp_path / "out").status == recovered
+
+
+@needs_linux("forks")
+@pytest.mark.slow
+def test_a_killed_follow_up_leaves_run_and_recording_inconclusive(tmp_path):
+    (tmp_path / "law.py").write_text(KILLED_LATER)
+    command = "run paper --twin --strict --duration 1 --set board.hip.controller=law:Law --out out"
+    assert decmesh(*command.split(), cwd=tmp_path).returncode == 0
+    assert summary_in(tmp_path / "out")["status"] == load(tmp_path / "out").status == "inconclusive"
 
 
 def test_a_stop_outside_a_run_leaves_a_study_incomplete(tmp_path):

@@ -1,11 +1,17 @@
 """Without a follow-up, a run that ends before a fault can show its effect does not pass."""
 
+import re
 from random import Random
 
 import pytest
+from msgspec.structs import replace
 
 import decmesh
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.load import load
+from tests.decmesh.metrics.judging import moving_laws
 
 JOINTS = ("ankle", "knee", "hip")
 PUSH = {"do": "push", "segment": "trunk", "force_n": 1, "duration_s": 0.01}
@@ -78,3 +84,24 @@ def test_a_run_without_warnings_would_have_none_if_it_were_longer():
         only_late += short == {"late-fault"} and bool(longer)
     assert clean
     assert only_late
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("_in_empty_folder")
+@pytest.mark.parametrize("policy", [FollowUpPolicy.BUILT_IN, FollowUpPolicy.GATE])
+@pytest.mark.parametrize(("at_s", "end"), [(0.3, ", duration_s=0.1"), (0.3, ""), (0.95, "")])
+def test_a_host_without_the_code_gets_a_remedy_that_works(at_s, end, policy, tmp_path):
+    def judged_without_code(duration_s):
+        law = f"controller.hip={moving_laws.__name__}:Bow"
+        loss = f"event=[{{at_s={at_s}, do='loss', loss=0.01{end}}}]"
+        scenario = load("paper", [f"run.duration_s={duration_s}", law, loss])
+        elsewhere = dict.fromkeys(scenario.rig.sources, str(tmp_path / "absent.py"))
+        launched = replace(scenario, rig=replace(scenario.rig, sources=elsewhere))
+        return RunAnalysis(simulated(scenario), follow_up=policy, launched=launched)
+
+    analysis = judged_without_code(1)
+    (reason,) = analysis.judgement.counted(analysis.gate)
+    assert analysis.status == "inconclusive"
+    assert ("decmesh test" in reason.message, "--strict" in reason.message) == (True, False)
+    longer = [judged_without_code(1 + int(s)) for s in re.findall(r"by (\d+) s", reason.message)]
+    assert [each.status for each in longer] == ["pass"] * bool(end)
