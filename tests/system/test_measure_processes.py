@@ -1,5 +1,6 @@
 """Tests that multi-process consensus measurements match in-process ones and leave no process."""
 
+import csv
 import json
 import os
 import re
@@ -21,7 +22,9 @@ from decmesh.studies.consensus.processes import boards_max, run_processes
 from decmesh.studies.consensus.run import grid
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
+from tests.decmesh.emulation import needs_linux
 from tests.decmesh.studies.consensus.test_request import PROGRAM
+from tests.interruptions import interrupting
 from tests.system.rig import TIMEOUT_S, alive, children_of, command_line, eventually
 
 EPOCHS = 60
@@ -195,3 +198,39 @@ def test_port_in_use_is_reported_in_one_line() -> None:
     assert board.returncode == ExitCode.NO_NETWORK
     assert re.match(rf"board0: 127\.0\.0\.1:{port} is in use, ", board.stderr)
     assert len(board.stderr.splitlines()) == 1
+
+
+MEASURE = "measure consensus --processes --graph line --loss 0 --epochs 20 --out out"
+DYING_RULE = """
+import os
+from decmesh import Candidate, Vote
+
+class Rule:
+    def __init__(self, config):
+        self.board = config.index
+
+    def vote(self, now):
+        if (self.board, now.epoch) == (2, 10):
+            os.kill(os.getpid(), 9)
+        return Vote(Candidate(1.0, 0), enabled=self.board == 0)
+"""
+
+
+def saved_cases(folder):
+    lines = (line for file in folder.glob("out/*.csv") for line in file.read_text().splitlines())
+    return [(row["boards"], row["epochs"]) for row in csv.DictReader(lines)]
+
+
+@pytest.mark.parametrize(("boards", "saved"), [("2,3", [("2", "20")]), ("3", [])])
+def test_a_dead_board_loses_only_its_own_case(boards, saved, tmp_path):
+    (tmp_path / "rule.py").write_text(DYING_RULE)
+    done = decmesh(*MEASURE.split(), "--boards", boards, "--protocol", "rule:Rule", cwd=tmp_path)
+    assert (done.returncode, saved_cases(tmp_path), bool(done.stdout)) == (5, saved, bool(saved))
+    assert "board2" in done.stderr
+
+
+@needs_linux("the fork server")
+def test_a_stop_after_the_last_election_keeps_the_results(tmp_path):
+    stop = interrupting("decmesh.cli.measure_consensus._print_results", 1)
+    done = decmesh(*MEASURE.split(), "--boards", "2", cwd=tmp_path, env=stop)
+    assert (done.returncode, saved_cases(tmp_path)) == (ExitCode.STOPPED, [("2", "20")])

@@ -29,6 +29,8 @@ class Sample(NamedTuple):
     results: Sequence[BatchResult]
     folder: Path | None
     complete: bool
+    interruption: BaseException | None = None
+    """The stop or error that ended the processes, to be raised once the results are saved."""
 
     @property
     def failures(self) -> list[str]:
@@ -76,5 +78,5 @@ def _sample_as_processes(cases: Sequence[ConsensusCase], caller: Caller) -> Samp
 
     cases = process_sample.runnable_cases(cases)
     folder = caller.claim_out()
-    results, complete = process_sample.run_cases(cases)
-    return Sample(cases, results, folder, complete)
+    results, interruption = process_sample.run_cases(cases)
+    return Sample(cases, results, folder, interruption is None, interruption)

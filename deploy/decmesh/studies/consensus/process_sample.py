@@ -29,8 +29,8 @@ def runnable_cases(cases: Sequence[ConsensusCase]) -> list[ConsensusCase]:
     return [case for case in cases if case.boards <= boards_max]
 
 
-def run_cases(cases: Sequence[ConsensusCase]) -> tuple[list[BatchResult], bool]:
-    """Return the finished epochs of each case, and whether all finished before a stop."""
+def run_cases(cases: Sequence[ConsensusCase]) -> tuple[list[BatchResult], BaseException | None]:
+    """Return the finished epochs of each case, and the stop or error that prevented the rest."""
     results = [BatchResult(case, []) for case in cases]
     costs = {case: case.boards * case.period_ticks for case in cases}
     with progress("consensus", sum(costs[case] * case.epochs for case in cases)) as advance:
@@ -44,6 +44,9 @@ def run_cases(cases: Sequence[ConsensusCase]) -> tuple[list[BatchResult], bool]:
                 except ProtocolFailedError as error:
                     results[place] = BatchResult(case, [], str(error))
                     advance(costs[case] * (case.epochs - len(epochs)))
-        except StoppedError:
-            return results, False
-    return results, True
+                except (FailedError, OSError) as error:
+                    epochs.clear()  # The election that killed a board would be left out.
+                    return results, error
+        except StoppedError as stop:
+            return results, stop
+    return results, None
