@@ -47,6 +47,25 @@ def test_any_zenoh_program_can_query_the_status(tmp_path: Path) -> None:
         run.kill()
 
 
+def test_a_status_query_on_a_board_s_port_does_not_change_the_run(tmp_path: Path) -> None:
+    run, frames = Launched(tmp_path / "run", *SLOWLY), list[zenoh.Sample]()
+    try:
+        rig = find_rig(str(tmp_path / "run"))
+        config = tools_config(rig)
+        host, port = config["connect"]["endpoints"][0].rsplit(":", 1)
+        config["connect"]["endpoints"] = [f"{host}:{int(port) + 2}"]
+        with opened(config) as knee:
+            _listening = knee.declare_subscriber("dec/*/robot/knee/link/*", frames.append)
+            eventually(lambda: frames)
+            for selector in ("dec/v3/robot/status", "dec/*/robot/status", "**"):
+                assert list(statuses(knee, selector)) == []
+        tick = run.status().tick
+        eventually(lambda: run.status().tick > tick + 20)
+        assert (run.board("knee").state, run.board("knee").incarnation) == ("running", 1)
+    finally:
+        run.kill()
+
+
 def test_a_router_shows_the_robot_to_its_clients(tmp_path: Path) -> None:
     """The Zenoh library routes like `zenohd`, which is built on it."""
     endpoint = "tcp/127.0.0.1:17447"
