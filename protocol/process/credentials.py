@@ -48,10 +48,9 @@ def with_client_credentials(session: dict[str, Any], rig: Rig, access: Access) -
         return session
 
 
-def prepare_credentials(rig: Rig) -> None:
-    """Create the shared secret before any process looks for it. Raises `OSError`."""
-    if rig.security is Security.SECRET:
-        shared_secret(rig.base_port)
+def prepare_credentials(rig: Rig, known: str | None = None) -> str | None:
+    """Create and return the shared secret, before any process looks for it. Raises `OSError`."""
+    return shared_secret(rig.base_port, known) if rig.security is Security.SECRET else None
 
 
 def delete_credentials(rig: Rig) -> None:

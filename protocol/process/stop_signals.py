@@ -29,6 +29,8 @@ REPEAT_AFTER_S = 0.01
 START_TIMEOUT_S = 5.0
 """Timeout for opening a session and making all declarations, which takes about 0.1 s."""
 RESTARTING = "timed out while joining the network; restarting"
+_IGNORED_WHILE_PENDING = {f"Signal {each:d} ignored due to race condition" for each in STOP_SIGNALS}
+"""Python reports these errors for a second stop signal that arrives together with the first."""
 
 
 def _working_folder() -> Path:
@@ -93,6 +95,8 @@ def stop_on_signals() -> None:
     previous_hook = sys.unraisablehook
 
     def repeat_lost_stop(unraisable: "sys.UnraisableHookArgs") -> None:
+        if unraisable.exc_type is OSError and str(unraisable.exc_value) in _IGNORED_WHILE_PENDING:
+            return
         if not isinstance(unraisable.exc_value, StoppedError):
             previous_hook(unraisable)
             return

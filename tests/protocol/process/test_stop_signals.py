@@ -122,3 +122,28 @@ def test_stop_in_a_callback_is_neither_lost_nor_printed(set_up: str) -> None:
     command = [sys.executable, "-c", set_up + LOST_ONCE]
     process = subprocess.run(command, capture_output=True, text=True, timeout=50, check=True)
     assert (process.stdout, process.stderr) == ("stopped\n", "")
+
+
+TWO_AT_ONCE = """
+import signal, time
+from protocol.process.stop_signals import StoppedError, stop_on_signals
+
+stop_on_signals()
+both = {signal.SIGINT, signal.SIGTERM}
+signal.pthread_sigmask(signal.SIG_BLOCK, both)
+for number in both:
+    signal.raise_signal(number)
+try:
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, both)
+    time.sleep(60)
+except StoppedError:
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, both)  # This call handles the pending signal.
+    print("stopped")
+"""
+
+
+def test_two_simultaneous_signals_print_no_traceback() -> None:
+    """It is a quick test, so that it also checks the message of the newest Python."""
+    command = [sys.executable, "-c", TWO_AT_ONCE]
+    done = subprocess.run(command, capture_output=True, text=True, check=True)
+    assert (done.stdout, done.stderr) == ("stopped\n", "")
