@@ -28,6 +28,11 @@ COMMANDS = {
     "the tutorial's claim": "test cables.toml --workers 1",
     "20 modules under loss": "check chain --set body.modules=20 --set link.loss=0.1",
 }
+UNDOUBTED = {
+    "test paper": "test paper --workers 1",
+    "study lossy": "study lossy --seeds 20 --workers 1",
+    "the tutorial's claim": COMMANDS["the tutorial's claim"],
+}
 CALLS = {"check ten.toml": "Scenario('ten.toml').check()", "test ten.toml": "test('ten.toml')"}
 
 
@@ -54,6 +59,16 @@ def group(settings: Settings) -> Group:
         label = f"{call} over the command (goal: at most {SCRIPT_GOAL_S} s more)"
         ratios.append(Ratio(label, call, command, "cpu_s"))
     return Group("checks", "Checks and the tutorial's claim", contenders, ratios)
+
+
+def verdicts_group(settings: Settings) -> Group:
+    """Return commands whose robots are not doubted. The baseline of their goal is 0.12.0."""
+    checkouts, contenders, ratios = checkouts_of(settings), [], []
+    for name, command in UNDOUBTED.items():
+        for label, checkout in checkouts.items():
+            contenders.append(Contender(name + label, partial(_command, checkout, command)))
+        ratios.append(Ratio(f"{name}, CPU time (goal: at most 1)", name, name + BASELINE, "cpu_s"))
+    return Group("undoubted", "Verdicts that need no repeat without faults", contenders, ratios)
 
 
 def _command(checkout: Checkout, command: str) -> Figures:
