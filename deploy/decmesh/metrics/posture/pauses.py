@@ -55,7 +55,7 @@ def _opening_rows(run: Trajectory, board: int, rows: Integers) -> Integers:
     """Return the last opening up to each row. Only there does a board report its own urgency."""
     period_ticks = run.scenario.election.period_ticks
     if not run.scenario.election.has_own_timers:
-        return np.maximum(rows - (run.start_tick + rows) % period_ticks, 0)
+        return np.asarray(np.maximum(rows - (run.start_tick + rows) % period_ticks, 0))
     first = max(int(rows.min()) - 2 * period_ticks, 0)  # A late tick can hide one opening.
     openings = first + np.flatnonzero(run.round[first : rows.max() + 1, board] == 0)
     latest: Integers = np.append(first, openings)[np.searchsorted(openings, rows, side="right")]

@@ -7,6 +7,7 @@ from matplotlib.figure import Figure as Drawing
 
 from decmesh.metrics.network.ring_bytes import RING_LABEL, RING_NOTE, assumes_healthy_ring
 from decmesh.plots.drawing import board_colour
+from decmesh.recording.changing_body import used_joints
 from decmesh.recording.epochs import NOT_KNOWN
 from decmesh.report.charts import distributions as charts
 from decmesh.report.charts.distributions import Group, log_limits
@@ -136,8 +137,8 @@ def _decision_figures(timed: Sequence[ReportedRun], pictures: Pictures) -> list[
     def draw(run: ReportedRun) -> Drawing:
         boards = len(run.joints)
         groups = [
-            Group(joint, board_colour(board, boards), latency_ms[run][:, board])
-            for board, joint in enumerate(run.joints)
+            Group(run.joints[board], board_colour(board, boards), latency_ms[run][:, board])
+            for board in used_joints(run.recording.trajectory)
         ]
         return charts.histogram(groups, limits_ms, "Wall time to decision (ms)")
 
