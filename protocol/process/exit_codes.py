@@ -26,7 +26,7 @@ class ExitCode(IntEnum):
     A run that continued without the board is complete; `summary.json` lists it in `deaths`."""
     NO_OUTPUT = 6
     """A disk is full, the output folder is not writable or already contains results, or writing to
-    standard output failed."""
+    standard output failed. If only `run.mcap` does not fit, a run keeps its spool and its code."""
     REPLACED = 7
     """Boards only: the plant assigned the joint to another process."""
     REJECTED = 8
