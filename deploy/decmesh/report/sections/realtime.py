@@ -7,6 +7,7 @@ from matplotlib.figure import Figure as Drawing
 
 from decmesh.metrics.network.latency import Distribution, spread
 from decmesh.plots.drawing import board_colour, time_limits_s
+from decmesh.recording.changing_body import used_joints
 from decmesh.recording.epochs import NOT_KNOWN
 from decmesh.recording.realtime_times import RealtimeBoardTimes, RealtimeTimes
 from decmesh.report.charts import distributions as charts
@@ -155,8 +156,8 @@ def _histograms(
 
     def draw(run: ReportedRun) -> Drawing:
         groups = [
-            Group(joint, board_colour(index, len(run.joints)), select(board))
-            for index, (joint, board) in enumerate(_boards(run))
+            Group(run.joints[i], board_colour(i, len(run.joints)), select(_times(run).boards[i]))
+            for i in used_joints(run.recording.trajectory)
         ]
         return charts.tails(groups, limits_ms, label)
 
