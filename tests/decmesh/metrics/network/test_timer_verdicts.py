@@ -73,7 +73,7 @@ def test_loss_does_not_excuse_elections_that_fail_without_it(protocol, timer):
     rng = Random(f"{protocol} {timer}")
     robots = [random_robot(rng, protocol, timer) for _ in range(PLANS)]
     robots.append([*robots[0][:2], *BUS, "bus.every_ticks=8", rounds(protocol, timer, 6)])
-    robots.append([*robots[-1], "bus.kind=can", "bus.bit_rate=500000"])
+    robots.append([*robots[-1], "bus.kind=can", "bus.bit_rate=500000", "election.period_s=0.025"])
     failing = [each for each in robots if analysis(*each).failed_elections > 5]
     assert failing
     lossy = {tuple(each): analysis(*each, "link.loss=0.05") for each in failing}
