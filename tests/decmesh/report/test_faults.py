@@ -59,9 +59,10 @@ def test_many_labels_are_counted_and_stay_inside_the_plot_above_the_curves():
 @pytest.mark.parametrize(("events", "first_s"), [(PLUG, 0.5), ("", np.inf)])
 def test_an_empty_socket_has_no_angle_curve(events, first_s):
     axes = angle_panel(run("add-module", "run.duration_s=1", f"event=[{events}]"))
-    ((times_s, angles_deg),) = (
-        line.get_data() for line in axes.lines if line.get_label() == "neck"
-    )
+    labels = [line.get_label() for line in axes.lines]
+    neck = labels.index("trunk") + 1
+    assert (labels[neck] == "neck") == bool(events)
+    times_s, angles_deg = axes.lines[neck].get_data()
     drawn_s = times_s[np.isfinite(angles_deg)]
     assert drawn_s.min(initial=np.inf) == pytest.approx(first_s, abs=0.004)
 
