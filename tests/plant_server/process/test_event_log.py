@@ -2,10 +2,23 @@
 
 import re
 
+import pytest
+
 from decmesh.scenario.load import load
 from plant_server.process.event_log import BURST_LINES, LINES_PER_S, EventLog
 from protocol.robot.event_text import EventFormatter
-from protocol.robot.events import Admission, Departure, Push, StaleTorque, Unplug
+from protocol.robot.events import (
+    Admission,
+    Departure,
+    EnergyLoss,
+    MidwayDeparture,
+    Plug,
+    Push,
+    Ready,
+    Sides,
+    StaleTorque,
+    Unplug,
+)
 
 
 def started_log(*settings):
@@ -50,3 +63,59 @@ def test_recurring_events_do_not_hide_a_command():
         log.show(tick, [StaleTorque(0)], 100.0)
     log.show(1000, [Unplug(2)], 100.0)
     assert lines[-1].endswith("hip: unplug requested")
+
+
+def short_log(name="paper"):
+    lines = []
+    formatter = EventFormatter.from_scenario(load(name, []))
+    log = EventLog(formatter, lambda line: lines.append(line.partition(" s  ")[2]), verbose=False)
+    log.start(100.0)
+    return log, lines
+
+
+def test_a_hot_plug_has_one_line_for_each_change():
+    log, lines = short_log()
+    unplug = [Unplug(1), Departure(1, "unplugged"), EnergyLoss(1, 0.3), Sides(((0,), (2,)))]
+    log.show(100, unplug[:1], 100.0, is_open=True)
+    log.show(100, unplug, 100.0)
+    log.show(200, [Plug(1)], 100.0)
+    log.show(250, [Ready(1), Admission(1, 2), Sides(((0, 1, 2),))], 100.0)
+    assert lines == [
+        "knee unplugged; partitioned: ankle | hip",
+        "knee is back; no partition remains",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("events", "line"),
+    [
+        ([Departure(2, "died"), Sides(((0, 1),))], "hip died"),
+        ([MidwayDeparture(2, "silent")], "hip timed out"),
+        ([EnergyLoss(2, 0.25)], "hip: joint stopped, dissipating 0.25 J"),
+        ([StaleTorque(0), StaleTorque(2)], "ankle, hip: torque command expired; applying 0 N m"),
+        ([Admission(2, 1)], "hip has joined"),
+    ],
+)
+def test_the_short_log_keeps_what_no_command_caused(events, line):
+    log, lines = short_log()
+    log.show(100, events, 100.0)
+    assert lines == [line]
+
+
+def test_a_command_is_printed_if_the_run_ends_within_its_tick():
+    log, lines = short_log()
+    log.show(100, [Push(0, 1.0, 1)], 100.0, is_open=True)
+    assert not lines
+    log.close(100.0)
+    assert len(lines) == 1
+
+
+def test_an_announcement_replaces_only_its_own_line():
+    log, lines = short_log()
+    log.changes.announce(2, arrives=True)
+    log.show(-10, [Admission(2, 1)], 100.0)
+    log.changes.announce(1, arrives=True)
+    log.changes.announce(0, arrives=False)
+    log.show(100, [Departure(board, "died") for board in range(3)], 100.0)
+    log.show(200, [Admission(board, 2) for board in range(3)], 100.0)
+    assert lines == ["knee died", "hip died", "ankle is back", "knee is back", "hip is back"]
