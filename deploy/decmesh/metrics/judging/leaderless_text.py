@@ -4,6 +4,7 @@ It changes no status. A user who allows `failed-elections` has accepted it, and 
 """
 
 from collections.abc import Collection, Iterable, Sequence
+from itertools import product
 
 from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.kinds import VerdictKind
@@ -16,8 +17,9 @@ from decmesh.scenario.requirements import parse_requirement
 from protocol.counts import counted
 from protocol.robot.biped import SIDES
 
-ADVICE = 'a requirement such as "leader_max_ms <= 3000" makes that a failure'
+GAP_LIMIT, OVERLAP_LIMIT = "leaderless_ms <= 3000", "overlap_ms == 0"
 _STATES = {"none": "no leader", "several": "several leaders", "varying": "no single leader"}
+_ALL_KINDS = tuple(product(_STATES, SIDES))
 
 
 def final_stretches(
@@ -59,15 +61,25 @@ def leaderless_notes(stretches: Sequence[Leaderless], requirements: Iterable[str
     if not stretches:
         return []
     observed = " and ".join(_stretch_text(each, with_end=True) for each in stretches)
-    sides = [stretch.side for stretch in stretches]
-    return [with_advice(f"the robot had {observed}", requirements, sides)]
+    kinds = [(stretch.leaders, stretch.side) for stretch in stretches]
+    return [with_advice(f"the robot had {observed}", requirements, kinds)]
 
 
-def with_advice(line: str, requirements: Iterable[str], sides: Iterable[str | None] = SIDES) -> str:
-    """Suggest a limit on the time to leader, unless the robot or each of `sides` has one."""
-    measures = (split_side(parse_requirement(text).measure) for text in requirements)
-    limited = {side for side, name in measures if name == LONGEST_WAIT}
-    return line if None in limited or limited.issuperset(sides) else f"{line}; {ADVICE}"
+def with_advice(
+    line: str, requirements: Iterable[str], kinds: Iterable[tuple[str, str | None]] = _ALL_KINDS
+) -> str:
+    """Suggest a limit for each kind of stretch that has none, given its `leaders` and `side`."""
+    limited = {split_side(parse_requirement(text).measure) for text in requirements}
+    advised = set()
+    for leaders, side in kinds:
+        limit = GAP_LIMIT if leaders == "none" else OVERLAP_LIMIT
+        measures = LONGEST_WAIT, parse_requirement(limit).measure
+        if limited.isdisjoint(product((None, side), measures)):
+            advised.add(limit)
+    if not advised:
+        return line
+    limits = " and ".join(f'"{limit}"' for limit in sorted(advised))
+    return f"{line}; require {limits} to make that a failure"
 
 
 def run_count_text(runs: int, allow: Collection[str] = ()) -> str:

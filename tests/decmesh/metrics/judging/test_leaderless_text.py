@@ -8,7 +8,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category
-from decmesh.metrics.judging.leaderless_text import ADVICE, leaderless_notes
+from decmesh.metrics.judging.leaderless_text import GAP_LIMIT, OVERLAP_LIMIT, leaderless_notes
 from decmesh.metrics.judging.verdict_text import verdict_text
 from decmesh.metrics.network.leaderless import Leaderless
 from decmesh.recording.trajectory import simulated
@@ -48,7 +48,7 @@ def test_run_and_explain_name_the_stretch_of_the_follow_up(tmp_path, allow):
         result = commands.decmesh(*arguments)
         assert result.returncode == 0
         assert (NO_LEADER in " ".join(result.stdout.split())) == (not allow)
-        assert ("leader_max_ms" in result.stderr) == (not allow)
+        assert (GAP_LIMIT in result.stderr) == (not allow)
 
 
 @pytest.mark.slow
@@ -57,7 +57,7 @@ def test_the_run_line_of_a_test_names_it(tmp_path, allow):
     result = checked(tmp_path, DEAF_HIP + allow)
     assert result.passed
     assert (NO_LEADER in result.checks[0].line) == (not allow)
-    assert ("leader_max_ms" in " ".join(result.notes)) == (not allow)
+    assert (GAP_LIMIT in " ".join(result.notes)) == (not allow)
 
 
 @pytest.mark.quick_cases(1)
@@ -71,8 +71,8 @@ def test_a_claim_counts_its_runs(tmp_path, allow):
     line = claim_result(claim._replace(status="holds"))  # A confirmation takes many more runs.
     assert ("without a single leader" in line) == (not allow)
     held = result._replace(claims=[claim._replace(status="holds")])
-    assert (ADVICE in claims_meaning(held, [])[-1]) == (not allow)
-    assert ADVICE not in claims_meaning(held, ["leader_max_ms <= 60000"])[-1]
+    assert (GAP_LIMIT in claims_meaning(held, [])[-1]) == (not allow)
+    assert GAP_LIMIT not in claims_meaning(held, ["leader_max_ms <= 60000"])[-1]
 
 
 @pytest.mark.parametrize(
@@ -80,6 +80,9 @@ def test_a_claim_counts_its_runs(tmp_path, allow):
     [
         (None, "leader_max_ms <= 3000", False),
         (None, "leader_p50_ms <= 3000", True),
+        (None, "leaderless_ms <= 9000", False),
+        (None, "overlap_ms == 0", True),
+        ("left", "left_leaderless_ms < 500", False),
         ("left", "leader_max_ms < 500", False),
         ("left", "left_leader_max_ms < 500", False),
         ("left", "right_leader_max_ms < 500", True),
@@ -88,7 +91,18 @@ def test_a_claim_counts_its_runs(tmp_path, allow):
 def test_the_note_suggests_no_requirement_that_is_set(side, requirement, is_advised):
     (note,) = leaderless_notes([Leaderless(1.6, 6.0, "none", side)], [requirement])
     assert "from 1.6 s to 6 s" in note
-    assert (ADVICE in note) == is_advised
+    assert (GAP_LIMIT in note) == is_advised
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("events", "limit"),
+    [(DEAF_HIP, GAP_LIMIT), ('event = [{ at_s = 1.55, do = "cut", link = "all" }]', OVERLAP_LIMIT)],
+)
+def test_the_suggested_limit_fails_the_robot(tmp_path, events, limit):
+    (note,) = (note for note in checked(tmp_path, events).notes if "the robot had" in note)
+    assert f'require "{limit}" to' in note
+    assert not checked(tmp_path, f'require = ["{limit}"]\n{events}').passed
 
 
 @pytest.mark.slow
