@@ -172,6 +172,8 @@ class Opening:
     two_legs: bool = False
     """Whether the headlines form one row per leg."""
     network: str = ""
+    leaders: Sequence[str] = ()
+    """The row `Leaders` of the terminal, for the robot or for each leg."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,60 +20,76 @@ def lines(name, *settings, width=200, verbose=False):
     return [line for line in found if not line.startswith("Speed")]
 
 
-def after_events(*events, settings=()):
+def after_events(*events, settings=(), verbose=False):
     tables = ", ".join(f"{{{event}}}" for event in events)
-    return lines("paper", "run.duration_s=1.2", f"event=[{tables}]", *settings)
+    return lines("paper", "run.duration_s=1.2", f"event=[{tables}]", *settings, verbose=verbose)
 
 
 def test_a_healthy_run_prints_each_constant_once():
     assert lines("paper", "run.duration_s=0.5")[1:] == [
-        "Consensus 5 of 5 elections reached agreement",
-        "Rounds at most 2 to reach agreement (5 elections)",
-        "Latency at most 2 ms to agreement (simulated, 5 elections)",
+        "Consensus 5 of 5 elections succeeded (max-consensus, every 100 ms)",
+        "Rounds at most 2 to agreement (5 elections)",
+        "Latency at most 2 ms to agreement (simulated)",
+        "Leaders exactly one at all times",
     ]
 
 
 @pytest.mark.slow
-def test_the_tour_fits_a_dozen_lines_and_shows_its_failed_elections():
-    printed = lines("tour", width=80)
-    causes = [line for line in printed if " caused by " in line]  # Each has a line of its own.
-    assert len(causes) == 2
-    assert len(printed) - len(causes) <= 11
-    assert printed[1].startswith("Warning 5 of 40 elections failed")
-    assert printed[-7:] == [
-        "Rounds at most 2 to reach agreement (35 of 40 elections)",
-        "Latency at most 2 ms to agreement (simulated, 35 of 40 elections)",
-        "Leader median 2 ms, max 302 ms to elect one, over all elections",
-        "Fail-over 52 ms to replace a lost leader",
-        "Heal knee-hip: loss 30 % (0.5 s to 1.45 s): time to leader 52 ms",
-        "Heal ankle-knee cut (1.85 s to 2.15 s): time to leader 52 ms",
-        "Plug hip unplugged (2.65 s to 3.15 s): time to leader 52 ms",
+def test_the_tour_shows_its_failed_elections_its_leaders_and_each_fault_once():
+    assert lines("tour", width=80)[1:] == [
+        "Warning 5 of 40 elections failed: 5 with several winners [failed-elections]",
+        "2 caused by knee-hip: loss 30 % (0.5 s to 1.45 s)",
+        "3 caused by ankle-knee cut (1.85 s to 2.15 s)",
+        "Consensus 35 of 40 elections succeeded (max-consensus, every 100 ms)",
+        "Rounds at most 2 to agreement (35 of 40 elections)",
+        "Latency at most 2 ms to agreement (simulated, 35 of 40)",
+        "Leaders exactly one for 86.1 % of the time",
+        "several leaders for 300 ms at 1.902 s, caused by ankle-knee cut",
+        "1 other time, for 200 ms in all",
+        "no leader for 52 ms at 2.65 s, caused by hip unplugged",
+        "Faults 0.5 to 1.45 s knee-hip: loss 30 %; all agree 52 ms after its end",
+        "1.85 to 2.15 s ankle-knee cut; all agree 52 ms after its end",
+        "2.65 to 3.15 s hip, the leader, unplugged; next leader in 52 ms",
+        "all agree 52 ms after its return",
     ]
 
 
-def test_a_lasting_cut_gives_a_lower_bound_and_no_recovery():
-    assert after_events('at_s=1, do="cut", link="all"')[-2:] == [
-        "Leader median 2 ms, max ≥200 ms to elect one; the run ended first",
-        "Fault all links cut (from 1 s)",
+def test_a_lasting_cut_has_an_open_overlap_and_no_recovery():
+    assert after_events('at_s=1, do="cut", link="all"')[-4:] == [
+        "Leaders exactly one for 83.4 % of the time",
+        "several leaders for 198 ms, from 1.002 s to the end",
+        "caused by all links cut",
+        "Faults from 1 s all links cut; the leader knee lost all links",
     ]
+
+
+def test_a_quorum_counts_the_elections_that_a_majority_won():
+    cut = 'at_s=0.15, do="cut", link="hip", duration_s=0.3'
+    printed = after_events(cut, settings=["election.protocol=quorum"])
+    assert printed[1].startswith("Consensus 12 of 12 elections succeeded (quorum, ")
+    assert printed[2].endswith("(9 of 12; 3 won by a majority)")
 
 
 @pytest.mark.parametrize(
-    ("duration_s", "text"),
+    ("duration_s", "clause", "text"),
     [
-        (1.2, "92 ms to replace a lost leader"),
-        (1.05, "≥40 ms: the run ended before a lost leader was replaced"),
+        (1.2, "next leader in 92 ms", "92 ms to replace a lost leader"),
+        (1.05, "no single leader followed", "≥40 ms: the run ended before a lost leader was"),
     ],
 )
-def test_a_lost_leader_shows_the_time_to_fail_over(duration_s, text):
-    unplug = 'at_s=1.01, do="unplug", joint="hip"'
-    assert f"Fail-over {text}" in after_events(unplug, settings=[f"run.duration_s={duration_s}"])
+def test_a_lost_leader_shows_the_time_to_fail_over(duration_s, clause, text):
+    unplug, settings = 'at_s=1.01, do="unplug", joint="hip"', [f"run.duration_s={duration_s}"]
+    short = " ".join(after_events(unplug, settings=settings))
+    assert "Faults from 1.01 s hip, the leader, unplugged" in short
+    assert short.endswith(clause)
+    assert f"Fail-over {text}" in " ".join(after_events(unplug, settings=settings, verbose=True))
 
 
 @pytest.mark.slow
 def test_the_loss_of_one_of_two_leaders_is_not_a_fast_fail_over():
-    printed = lines("hotplug", "link.loss=0.2", "run.duration_s=5.1")
+    printed = lines("hotplug", "link.loss=0.2", "run.duration_s=5.1", verbose=True)
     assert "Fail-over none: a leader was lost while another board was also enabled" in printed
+    assert "next leader" not in " ".join(printed)
 
 
 def test_only_a_link_fault_gets_the_recovery_of_a_heal_in_the_same_tick():
@@ -83,8 +99,10 @@ def test_only_a_link_fault_gets_the_recovery_of_a_heal_in_the_same_tick():
         f'{during}, do="motor", joint="knee", fault="jammed"',
         f'{during}, do="push", segment="trunk", force_n=5',
     )
-    recovered = {line.split()[0]: line.endswith("leader 52 ms") for line in printed[-3:]}
-    assert recovered == {"Heal": True, "Fault": False, "Disturbance": False}
+    assert printed[-4].startswith("Faults 0.15 to 0.25 s knee-hip cut")
+    assert printed[-3] == "all agree 52 ms after its end"
+    assert printed[-2] == "0.151 to 0.251 s knee motor: jammed"
+    assert printed[-1].startswith("Disturbance 0.15 to 0.25 s push")
 
 
 def test_a_shortened_list_retains_the_repair_without_a_recovery():
@@ -92,38 +110,41 @@ def test_a_shortened_list_retains_the_repair_without_a_recovery():
     printed = after_events(
         *(f'at_s={at_s:.2f}, do="cut", link="knee-hip", duration_s=0.01' for at_s in starts_s)
     )
-    assert printed[-2:] == [
-        "Heal knee-hip cut (1.15 s to 1.16 s): no correct election followed",
-        "2 more; decmesh report shows all",
+    assert printed[-3:] == [
+        "1.15 to 1.16 s knee-hip cut; the leader hip lost all links",
+        "no correct election followed",
+        "2 more decmesh report shows all",
     ]
 
 
 def test_a_plug_without_elections_shows_its_first_torque():
     unplug = 'at_s=0.2, do="unplug", joint="hip", duration_s=0.1'
     printed = after_events(unplug, settings=["election.enabled=false"])
-    assert printed[-1] == "Plug hip unplugged (0.2 s to 0.3 s): first torque 10 ms later"
+    assert printed[-1] == "Faults 0.2 to 0.3 s hip unplugged; first torque 10 ms after its return"
 
 
 @pytest.mark.parametrize(("one_way", "links"), [("false", "links of"), ("true", "links from")])
 def test_a_command_on_a_board_is_one_row(one_way, links):
     printed = after_events(f'at_s=0.15, do="cut", link="knee", duration_s=0.1, one_way={one_way}')
-    assert [line for line in printed if line.startswith(("Heal", "Fault"))] == [
-        f"Heal {links} knee cut (0.15 s to 0.251 s): time to leader 51 ms"
-    ]
+    rows = " ".join(printed).partition("Faults ")[2]
+    assert rows.startswith(f"0.15 to 0.251 s {links} knee cut;")
+    assert rows.endswith("all agree 51 ms after its end")
+    assert rows.count("cut") == 1
 
 
 def test_a_command_on_a_board_stays_one_fault_after_a_heal_of_one_link():
     events = 'at_s=0.15, do="cut", link="knee"', 'at_s=0.25, do="heal", link="knee-hip"'
-    assert after_events(*events)[-2:] == [
-        "Fault links of knee cut (from 0.15 s, on knee-hip until 0.25 s)",
-        "Heal knee-hip at 0.25 s: no correct election followed",
+    assert after_events(*events)[-3:] == [
+        "Faults from 0.15 s links of knee cut, on knee-hip until 0.25 s",
+        "the leader hip lost all links",
+        "at 0.25 s knee-hip healed; no correct election followed",
     ]
 
 
 def test_a_smaller_loss_is_only_an_improvement():
     smaller = 'at_s=0.5, do="loss", link="knee-hip", loss=0.02'
     printed = after_events(smaller, settings=["link.loss=0.05"])
-    assert printed[-1].startswith("Heal knee-hip improved at 0.5 s")
+    assert printed[-1].startswith("at 0.5 s knee-hip improved")
 
 
 def test_healed_faults_hide_no_permanent_one():
@@ -131,8 +152,8 @@ def test_healed_faults_hide_no_permanent_one():
     motor = '{at_s=1.1, do="motor", joint="knee", fault="jammed"}'
     robot = "paper", "run.duration_s=1.2", f"event=[{cuts}, {motor}]"
     jammed = "knee motor: jammed (from 1.1 s)"
-    assert f"Fault {jammed}" in lines(*robot)
-    assert f"Fault {jammed}" in lines(*robot, verbose=True)
+    for verbose in (False, True):
+        assert "from 1.1 s knee motor: jammed" in lines(*robot, verbose=verbose)
     recorded = analyse_recording(recordings.recording(recordings.run(*robot)), "run")
     assert opening(recorded, several=False).faults.startswith(jammed)
 
@@ -142,5 +163,6 @@ def test_healed_faults_hide_no_permanent_one():
 def test_the_cable_between_two_legs_hides_no_recovery(joint, time_ms):
     pytest.importorskip("mujoco")
     cut = f'event=[{{at_s=0.1, do="cut", link="{joint}", duration_s=0.05}}]'
-    row = f"Heal links of {joint} cut (0.1 s to 0.151 s): time to leader {time_ms} ms"
-    assert row in lines("biped", "run.duration_s=0.3", cut)
+    rows = " ".join(lines("biped", "run.duration_s=0.3", cut)).partition("Faults ")[2]
+    assert rows.startswith(f"0.1 to 0.151 s links of {joint} cut")
+    assert f"all agree {time_ms} ms after its end" in rows
