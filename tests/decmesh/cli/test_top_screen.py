@@ -13,7 +13,7 @@ from plant_server.session.status import status
 from plant_server.session.watch import PlantWatch
 from protocol.robot.biped import CHAIN_JOINTS, SIDES
 from protocol.robot.states import COUNTERS
-from protocol.wire.status import MotorFaultStatus, SensorFaultStatus
+from protocol.wire.status import ElectionStatus, MotorFaultStatus, SensorFaultStatus
 from tests.plant_server.plant import JOINTS, plant, run_tick
 
 COLUMNS, ROWS = 80, 24
@@ -31,10 +31,10 @@ def robot():
     return status(lockstep, PlantWatch(list(JOINTS)))
 
 
-def shown(robot, elections=NO_SPOOL, first_line=0):
+def shown(robot, elections=NO_SPOOL, first_line=0, *, verbose=False):
     """Return the rows of the screen with single spaces, after checking that they fit."""
     console = Console(file=io.StringIO(), width=COLUMNS, height=ROWS)
-    screen = TopScreen(console)
+    screen = TopScreen(console, verbose=verbose)
     screen.first_line = first_line
     console.print(screen.render(robot, elections, 1000.0), crop=False)
     lines = console.file.getvalue().splitlines()
@@ -44,11 +44,48 @@ def shown(robot, elections=NO_SPOOL, first_line=0):
     return [" ".join(line.split()) for line in lines]
 
 
-def test_failed_elections_rounds_and_latency(robot):
-    assert shown(robot, [ElectionTotals("", 5, CONSENSUS)])[1:3] == [
-        "elections failed agreed rounds latency (ms)",
-        "all 5 of 12 7 median 2, max 5 p50 2, p99 5, max 5",
+LEADERS = ["exactly one for 90 % of the time, never several", "no leader for 120 ms at 1 s"]
+
+
+def totals(side="", failed=5):
+    return ElectionTotals(side, failed, CONSENSUS, leader_lines=LEADERS)
+
+
+def test_the_rows_are_those_of_a_result(robot):
+    assert shown(robot, [totals()])[1:6] == [
+        "Consensus 7 of 12 elections succeeded",
+        "Rounds median 2, max 5 to agreement (7 of 12 elections)",
+        "Latency median 2 ms, max 5 ms to agreement (simulated, 7 of 12)",
+        "Leaders exactly one for 90 % of the time, never several",
+        "no leader for 120 ms at 1 s",
     ]
+    assert "p50 2, p99 5, max 5 ms" in shown(robot, [totals()], verbose=True)
+
+
+@pytest.mark.parametrize(
+    ("enabled", "state", "text"),
+    [
+        ("hip", "running", "hip leads"),
+        ("ankle hip", "holding", "several leaders: ankle, hip"),
+        ("hip", "absent", "no leader"),
+        ("", "running", "no leader"),
+    ],
+)
+def test_the_present_leaders_need_no_spool(robot, enabled, state, text):
+    election = ElectionStatus(*[0] * len(ElectionStatus.__struct_fields__))
+    boards = [
+        replace(board, enabled=board.joint in enabled, state=state, election=election)
+        for board in robot.boards
+    ]
+    assert f"Now {text}" in shown(replace(robot, tick=5, boards=boards))
+
+
+def test_only_verbose_has_the_counters_that_any_loss_raises(robot):
+    counters = dict.fromkeys((*ROUTINE, "stuck_samples"), 3)
+    robot = replace(robot, boards=[replace(robot.boards[0], counters=counters)])
+    for verbose in (False, True):
+        text = " ".join(shown(robot, verbose=verbose))
+        assert ("stuck" in text, "held a missing sample" in text) == (True, verbose)
 
 
 def test_every_counter_is_described_and_can_be_scrolled_to(robot):
@@ -56,7 +93,7 @@ def test_every_counter_is_described_and_can_be_scrolled_to(robot):
     robot = replace(robot, boards=[replace(board, counters=counters) for board in robot.boards])
     robot = replace(robot, instructions=["start a board"] * 10)
     assert "scroll" in shown(robot)[-1]
-    text = " ".join(shown(robot, first_line=1000))
+    text = " ".join(shown(robot, first_line=1000, verbose=True))
     assert "_" not in text
     assert all(str(count) in text.split() for count in counters.values())
 
@@ -90,8 +127,11 @@ def test_two_legs_with_faults_on_all_links_need_no_scrolling(robot):
     ]
     boards = [replace(robot.boards[0], joint=joint, state="reconstructing") for joint in joints]
     robot = replace(robot, boards=boards, links=links)
-    lines = shown(robot, [ElectionTotals(side, 5, CONSENSUS) for side in SIDES])
-    assert [line[:16] for line in lines[2:4]] == ["left leg 5 of 12", "right leg 5 of 1"]
+    lines = shown(robot, [totals(side, failed) for failed, side in enumerate(SIDES)])
+    assert lines[3:5] == [
+        "Right leg 11 of 12 elections succeeded; agreed in at most 5 rounds, 5 ms",
+        "Leaders no leader for 120 ms at 1 s",
+    ]
     assert lines[-3:] == [
         "link left_ankle-left_knee: cut",
         "all other links: loss 20 %",
@@ -110,7 +150,7 @@ def test_twelve_modules_with_loss_and_an_unplugged_board_need_no_scrolling(robot
     boards.append(replace(absent, joint="top", socket=True, module=None))
     joints = [board.joint for board in boards]
     robot = replace(robot, boards=boards, sides=[joints[:8], joints[9:12]])
-    lines = shown(robot, [ElectionTotals("", 5, CONSENSUS)])
+    lines = shown(robot, [totals()])
     assert lines[-1] == "press q to quit"
-    assert lines[6] == "j2 1 reconstructing * -102.00 j9 - absent -"
-    assert set(joints) <= set(" ".join(lines[5:12]).split())
+    assert lines[9] == "j2 1 reconstructing * -102.00 j9 - absent -"
+    assert set(joints) <= set(" ".join(lines[8:15]).split())
