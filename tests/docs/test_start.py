@@ -30,9 +30,7 @@ def test_installation_and_three_uses_print_the_documented_output(tmp_path: Path)
     steps = blocks(START)[: -len(steps_of("Tutorial", tmp_path))]
     out = run_in_clone(steps, tmp_path)
     check(steps, out)
-    assert re.search(
-        r"^Plug +hip unplugged .*: time to leader \d+ ms", "\n".join(out[1:]), re.MULTILINE
-    )
+    assert re.search(r"hip.* unplugged(?s:.*)all agree \d+ ms after its return", "\n".join(out[1:]))
     assert (tmp_path / "decmesh" / "swap" / "report.html").is_file()
 
 

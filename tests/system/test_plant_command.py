@@ -86,7 +86,9 @@ def test_the_readme_recipe_measures_a_killed_and_restarted_board(rig: Rig, tmp_p
             "loss 5 %",
             r"Rounds (median|at most) \d",
             r"Latency (median|at most) \d.* ms to agreement",
-            r"Plug hip \w+ \(.*\): time to leader \d+ ms",
+            r"Leaders exactly one",
+            r" s hip.* unplugged",
+            r"all agree \d+ ms after its return",
             r"Verdict PASS",
             r"run\.mcap",
         ):

@@ -14,8 +14,12 @@ from tests.recorded import write_mcap
 @pytest.mark.parametrize(
     ("settings", "parts", "agreement"),
     [
-        (["paper"], ["3 boards; R = 2"], "after 2 rounds"),
-        (["paper", "run.tick_ms=0.5"], ["3 boards; R = 2"], "after 2 rounds (1 ms)"),
+        (["paper"], ["3 boards; max-consensus, every 100 ms, R = 2"], "after 2 rounds"),
+        (
+            ["paper", "run.tick_ms=0.5"],
+            ["3 boards; max-consensus, every 100 ms, R = 2"],
+            "after 2 rounds (1 ms)",
+        ),
         (["deploy/examples/real.toml"], ["R = 10", "can-fd", "gossip", "ankle-hip"], "rounds"),
     ],
 )

@@ -89,7 +89,7 @@ def test_a_lost_leader_shows_the_time_to_fail_over(duration_s, clause, text):
 def test_the_loss_of_one_of_two_leaders_is_not_a_fast_fail_over():
     printed = lines("hotplug", "link.loss=0.2", "run.duration_s=5.1", verbose=True)
     assert "Fail-over none: a leader was lost while another board was also enabled" in printed
-    assert "next leader" not in " ".join(printed)
+    assert "3 to 5 s hip, one of two leaders, unplugged" in printed
 
 
 def test_only_a_link_fault_gets_the_recovery_of_a_heal_in_the_same_tick():

@@ -28,14 +28,16 @@ def cable(lower):
     return (lower, lower + 1), (lower + 1, lower)
 
 
-def test_the_result_names_a_partly_healed_loss_once_and_degraded_states_later():
+def test_the_result_names_a_partly_healed_loss_once():
     lossy, console = run(*CHAIN, f"event=[{LOSS}]"), Console(width=300, color_system=None)
     with console.capture() as captured:
         console.print(overview(RunAnalysis(lossy).summary, lossy))
     text = captured.get()
-    assert re.findall(r"^Fault +(.*\S)", text, re.MULTILINE) == [MERGED]
+    assert re.findall(r"from 0.1 s  +(.*\S)", text) == [
+        "all links: loss 90 %, on j3-j4 until 0.3 s"
+    ]
     assert f"; caused by {MERGED}" in text
-    assert text.index("\nRounds") < text.index("\nLatency") < text.index("\nDegraded")
+    assert text.index("\nRounds") < text.index("\nLatency") < text.index("\nLeaders")
 
 
 def test_the_report_names_the_loss_once_and_the_hot_plug():
