@@ -22,7 +22,7 @@ from protocol.robot.hardware import (
     StopSpec,
     UnattendedJoint,
 )
-from protocol.robot.leader_events import LeaderEvent
+from protocol.robot.leader_events import LeaderEvent, TimedUnplug
 from protocol.robot.leg_rules import FIRST_LEG_RULES
 from protocol.robot.scenario import RunSettings, Scenario
 from protocol.robot.sensors import SensorName, SensorSpec
@@ -107,6 +107,7 @@ class PlantConfig(NamedTuple):
     spare_links: tuple[tuple[int, int], ...] = ()
     """Sorted pairs of boards. `adjacency` includes them."""
     leader_events: tuple[LeaderEvent, ...] = ()
+    timed_unplugs: tuple[TimedUnplug, ...] = ()
     link_ready_ms: float | None = None
     """Only for the status, from which clients convert delays."""
 
@@ -133,6 +134,7 @@ def plant_config(scenario: Scenario) -> PlantConfig:
         initial_link_actions=initial_link_actions,
         events=events,
         leader_events=scenario.leader_events,
+        timed_unplugs=scenario.timed_unplugs,
         link_ready_ms=scenario.rig.link_ready_ms,
         run=run,
         warm_up_ticks=warm_up_ticks + (cadence.settle_ticks if cadence else 0),

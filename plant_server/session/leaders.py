@@ -2,15 +2,16 @@
 
 Rule 1: the leader of a leg is its only board that is enabled and drives its joint.
 Rule 2: a command that undoes another follows it, because the leader may have changed since. A plug
-        addresses the last unplugged leader that is still absent, and `ok` the last leader that got
-        a fault of that kind.
+        addresses the last unplugged leader that is still absent. `ok` and a heal address the last
+        leader that got a fault of that kind.
 """
 
 from collections.abc import Sequence
 
 from plant_server.session.config import PlantConfig
 from protocol.robot.biped import LEGS
-from protocol.robot.events import EventError, MotorFault, PartCommand, Plug, SensorFault, Unplug
+from protocol.robot.cables import Cables
+from protocol.robot.events import EventError, PartCommand, Plug, SensorFault, Unplug
 from protocol.robot.leader_events import LeaderCommand, role_names
 from protocol.robot.sensors import ALL, OK
 from protocol.robot.states import DRIVING
@@ -26,8 +27,8 @@ class Leaders:
         self._names = role_names(two_legs=config.body is not None)
         self._unplugged: dict[int, int] = {}
         """The leg of each leader that was unplugged, by board; the latest comes last."""
-        self._faulty: dict[tuple[int, bool], int] = {}
-        """The last leader that got a fault, by leg and by whether it was a motor fault."""
+        self._faulty: dict[tuple[int, type], int] = {}
+        """The last leader that got a fault, by leg and by the kind of fault."""
         self.lost: list[tuple[LeaderCommand, str]] = []
         """Each queued command that addressed no board, with the reason."""
 
@@ -39,8 +40,8 @@ class Leaders:
         if isinstance(command, Plug):
             return self._last_unplugged(leg)
         board = None
-        if isinstance(command, PartCommand) and command.fault == OK:
-            board = self._faulty.get((leg, isinstance(command, MotorFault)))
+        if isinstance(command, PartCommand | Cables) and _clears_faults(command):
+            board = self._faulty.get((leg, _kind(command)))
         board = self._leader(leg, frames) if board is None else board
         sensors = self._config.sensors[board]
         if isinstance(command, SensorFault) and command.sensor not in (*sensors, ALL):
@@ -58,8 +59,8 @@ class Leaders:
             self._unplugged[board] = action.leg
         elif isinstance(command, Plug):
             self.forget_unplug(board)
-        elif isinstance(command, PartCommand) and command.fault != OK:
-            self._faulty[action.leg, isinstance(command, MotorFault)] = board
+        elif isinstance(command, PartCommand | Cables) and not _clears_faults(command):
+            self._faulty[action.leg, _kind(command)] = board
 
     def forget_unplug(self, board: int) -> None:
         """Note that a board is back, so that no further plug addresses it."""
@@ -89,3 +90,12 @@ class Leaders:
         raise EventError(
             f"no board that was unplugged as {self._names[leg]} is absent; name a joint"
         )
+
+
+def _clears_faults(command: PartCommand | Cables) -> bool:
+    return command.is_heal if isinstance(command, Cables) else command.fault == OK
+
+
+def _kind(command: PartCommand | Cables) -> type:
+    """Return the same type for a protected sensor fault as for a plain one."""
+    return SensorFault if isinstance(command, SensorFault) else type(command)

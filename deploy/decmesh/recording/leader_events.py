@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from decmesh.recording.leader_cables import with_named_cables
 from decmesh.scenario.inverse_events import normalised
 from protocol.robot.events import Command, Event, Plug, Scheduled
 from protocol.robot.leader_events import LeaderCommand, LeaderEvent, in_order
@@ -24,16 +25,17 @@ class NamedEvents(NamedTuple):
     scenario: Scenario
     """The same scenario with the joints in place of the roles, and without the `unmatched`."""
     unmatched: list[LeaderEvent]
-    """The events that found no leader or that the run did not reach, except the ends of unplugs."""
+    """The events that found no leader or that the run did not reach, except the ends of faults."""
 
 
 def named_events(scenario: Scenario, timeline: Sequence[tuple[int, Event]]) -> NamedEvents:
     """Match the events for the leader with the recorded commands."""
     if not scenario.leader_events:
         return NamedEvents(scenario, [])
+    scenario, unmatched = with_named_cables(scenario, timeline)
     unclaimed = _unclaimed(scenario, timeline)
     own = ((event.tick, event.command) for event in scenario.events)
-    events, unmatched, ends = list[ScenarioEvent](), list[LeaderEvent](), dict[object, int]()
+    events, ends = list[ScenarioEvent](), dict[object, int]()
     late_plugs = list(scenario.rig.late_plugs)
     for tick, action in in_order(own, scenario.leader_events):
         if not isinstance(action, LeaderCommand):
@@ -53,7 +55,7 @@ def named_events(scenario: Scenario, timeline: Sequence[tuple[int, Event]]) -> N
                 events.append(ScenarioEvent(tick, commands[index]))
     rig = replace(scenario.rig, late_plugs=tuple(sorted(late_plugs, key=attrgetter("tick"))))
     named = replace(scenario, events=tuple(events), leader_events=(), rig=rig)
-    return NamedEvents(named, unmatched)
+    return NamedEvents(named, sorted(unmatched, key=attrgetter("tick")))
 
 
 def _unclaimed(

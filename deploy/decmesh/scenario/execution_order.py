@@ -1,14 +1,16 @@
 """The ticks in which the plant will execute a scenario's commands, from its own queue (S15).
 
 The prediction holds for a lockstep run without live commands or board failures. Only a run shows
-which board leads, so a command for the leader takes its tick but starts no board.
+which board leads, so a command for the leader takes its tick but starts no board. One for the
+leader's cables is left out, because their number and their links are unknown.
 """
 
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from plant_server.session.command_queue import CommandQueue, StartUp
+from plant_server.session.command_queue import StartUp, scenario_queue
 from plant_server.session.config import plant_config
+from protocol.robot.cables import Cables
 from protocol.robot.events import Command, Plug, Ready, Scheduled, Unplug
 from protocol.robot.leader_events import LeaderCommand, in_order
 from protocol.robot.link_stack import LinkStack
@@ -33,12 +35,17 @@ def execution_order(scenario: Scenario) -> Iterator[QueuedCommand]:
     """Drain the queue of a scenario, also beyond the end of its run."""
     config = plant_config(scenario)
     actions = in_order(config.events, config.leader_events)
-    queue = CommandQueue(actions, LinkStack(config.adjacency, config.initial_link_actions))
+    stack = LinkStack(config.adjacency, config.initial_link_actions)
+    queue = scenario_queue(actions, config.adjacency, config.timed_unplugs, stack)
     start_up, present, tick = StartUp(config, queue), set(scenario.built_in), -1
     leader = 0 if scenario.election.enabled or len(scenario.boards) == 1 else None
+
+    def board_for(action: LeaderCommand) -> int | None:
+        return None if isinstance(action.command, Cables) else leader
+
     while (next_tick := queue.next_tick) is not None:
         tick = max(tick + 1, next_tick)
-        if (entry := queue.due_entry(tick, board_for=lambda _: leader)) is None:
+        if (entry := queue.due_entry(tick, board_for=board_for)) is None:
             continue
         command = entry.plain
         action = actions[entry.number][1] if entry.number < len(actions) else None

@@ -1,4 +1,4 @@
-"""The names of links: `knee-hip`, `all`, or `knee` for all cables of that board.
+"""The names of links: `knee-hip`, `all`, or `knee` or `leader` for all cables of that board.
 
 Events, `Robot` and control clients all resolve names here. A name that can mean a link does so.
 """
@@ -7,7 +7,9 @@ from collections.abc import Sequence
 
 from decmesh.scenario.ticks import ResolutionError
 from protocol.robot.biped import CHAIN_JOINTS, PITCH_JOINTS, SIDES
+from protocol.robot.cables import cables_of
 from protocol.robot.events import Pairs
+from protocol.robot.leader_events import LEADER, role_names
 from protocol.robot.structure import Adjacency, all_pairs
 
 
@@ -23,9 +25,10 @@ def pairs_by_command(
     """
     if not (boards := named_boards(name, joints)):
         if name != "all" and "-" not in name:
+            boards_text = ", ".join(dict.fromkeys([*joints, *_roles(joints)]))
             raise ResolutionError(
                 f"link: unknown link or board {name!r}; expected two joints, e.g."
-                f" {'-'.join(joints[:2])}, all, or one of {', '.join(joints)}"
+                f" {'-'.join(joints[:2])}, all, or one of {boards_text}"
             )
         return [directed_pairs(name, joints, adjacency, one_way=one_way)]
     if not (cables := board_cables(boards, joints, adjacency, one_way=one_way)):
@@ -39,17 +42,19 @@ def board_cables(
     """Like `pairs_by_command`, for the indices of one board or of those of both legs."""
     cables: dict[str, list[tuple[int, int]]] = {}
     for board in boards:
-        for other in sorted(adjacency[board]):
-            ascending = min(board, other), max(board, other)
+        for other, pairs in cables_of(board, adjacency, one_way=one_way).items():
             key = joints[other].partition("_")[2] if boards[1:] else joints[other]
-            cables.setdefault(key, []).extend(
-                [(board, other)] if one_way else [ascending, ascending[::-1]]
-            )
+            cables.setdefault(key, []).extend(pairs)
     return [tuple(dict.fromkeys(pairs)) for pairs in cables.values()]
 
 
 def named_pairs(name: str, joints: Sequence[str], adjacency: Adjacency, *, one_way: bool) -> Pairs:
-    """Return every directed link of a link or a board. Raises `ResolutionError`."""
+    """Return every directed link of a link or a board. Raises `ResolutionError`.
+
+    Any board can become the leader, so that name gives all links.
+    """
+    if leader_legs(name, joints):
+        return tuple(all_pairs(adjacency))
     by_command = pairs_by_command(name, joints, adjacency, one_way=one_way)
     return tuple(pair for pairs in by_command for pair in pairs or all_pairs(adjacency))
 
@@ -63,6 +68,18 @@ def named_boards(name: str, joints: Sequence[str]) -> list[int]:
         return [joints.index(joint)]
     sided = (f"{side}_{joint}" for side in SIDES if _has_two_legs(joints))
     return [joints.index(one) for one in sided if one in joints]
+
+
+def leader_legs(name: str, joints: Sequence[str]) -> list[int]:
+    """Return the legs whose leaders a name in place of a link means; none if it means no leader."""
+    roles, role = _roles(joints), name.replace("-", "_")
+    if named_boards(name, joints):
+        return []
+    return [leg for leg, each in enumerate(roles) if role in (each, LEADER)]
+
+
+def _roles(joints: Sequence[str]) -> list[str]:
+    return role_names(two_legs=_has_two_legs(joints))
 
 
 def directed_pairs(
