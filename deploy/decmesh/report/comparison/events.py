@@ -6,6 +6,7 @@ from operator import itemgetter
 from decmesh.scenario.inverse_events import TimedCommand, event_tables
 from decmesh.scenario.schema.units import Table, duration
 from protocol.robot.biped import SEGMENTS, SIDES
+from protocol.robot.cables import Cables
 from protocol.robot.events import LinkCommand, LinkRepair
 from protocol.robot.leader_events import LeaderEvent, role_names
 from protocol.robot.scenario import Scenario
@@ -20,7 +21,8 @@ def usual_events(recorded: list[Table], scenario: Scenario) -> list[Table]:
         recorded = list(_without_echoes(recorded))
     tables = _with_durations(_with_link_durations(recorded, scenario), scenario.run.tick_s)
     for event in scenario.leader_events:
-        if not event.action.is_end:
+        # A fault of the leader's cables keeps the links that it has addressed.
+        if not (event.action.is_end or isinstance(event.action.command, Cables)):
             _restore_role(tables, event, scenario)
     tables.sort(key=itemgetter("at_s"))
     for table in tables:  # Equal events must have the same text.
