@@ -6,7 +6,10 @@ from random import Random
 import pytest
 
 import decmesh
+from decmesh.metrics.judging.follow_up import FollowUp
+from decmesh.metrics.judging.late_elections import with_final_stretches
 from decmesh.metrics.network.leader_count import LeaderCount, Stretch, Stretches, leader_count
+from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording import trajectory
 from decmesh.recording.epochs import epochs
 from decmesh.scenario.load import load
@@ -85,3 +88,33 @@ def test_the_totals_equal_a_count_of_the_ticks_across_blocks(seed, monkeypatch):
         found = counted_by_hand(run, is_wrong)
         assert (totals.number, totals.total_ticks) == (len(found), sum(map(len, found)))
         assert totals.longest == max(found, key=len, default=range(0))
+
+
+ISOLATING = {"failsafe.mode": "fail-operational", "failsafe.rules": 4, "unattended.how": "braked"}
+
+
+@pytest.mark.slow
+def test_a_limit_on_the_gap_covers_the_follow_up():
+    lost = {"run.duration_s": 2, "event": [{"at_s": 1.95, "do": "unplug", "joint": "ankle"}]}
+    result = decmesh.run("paper", set=ISOLATING | lost | {"require": ["leaderless_ms <= 500"]})
+    assert (result.measures["leaderless_ms"], result.status) == (29.0, "fail")
+
+
+def test_a_later_stage_counts_only_if_it_ends_without_a_leader():
+    def later_values(duration_s):
+        settings = ["run.tick_ms=5", "run.duration_s=5", "election.protocol=quorum"]
+        event = f'event=[{{at_s=0.5, do="cut", link="all", duration_s={duration_s}}}]'
+        longer = RunMetrics(trajectory.simulated(load("paper", [*settings, event])))
+        return with_final_stretches(FollowUp(5.0), longer).limited_values
+
+    assert later_values(9)["leaderless_ms"] > 4000
+    assert "leaderless_ms" not in later_values(4.2)
+
+
+@pytest.mark.slow
+def test_a_majority_with_a_leader_is_live_although_a_board_never_agrees():
+    cuts = [{"at_s": 1.55, "do": "cut", "link": "leader"}]
+    gates = {"require": ["overlap_ms == 0", "leaderless_ms <= 1000"], "run.duration_s": 3}
+    result = decmesh.run("deploy/examples/raft.toml", set=gates | {"event": cuts})
+    assert 100 < result.measures["leaderless_ms"] < 1000
+    assert all(each["status"] == "pass" for each in result.summary["requirements"])
