@@ -7,7 +7,7 @@ SUMMARIES = {
     "plant": "Start the plant, which simulates the body once every joint has a board.",
     "board": "Start the board of one joint, which enrols with the plant.",
     "paper": "Run the paper's experiment and compare the results with its Table II.",
-    "status": "Show the current tick, the boards, the links and any late boards.",
+    "status": "Show the current tick, who led, the boards, the links and any late boards.",
     "pause": "Pause a running robot between two ticks.",
     "resume": "Resume a paused robot.",
     "step": "Advance by a number of ticks, then pause.",
