@@ -79,8 +79,8 @@ class Leaders:
         if self._config.election_hops is None:
             raise EventError(f"there is no {self._names[leg]} without elections; name a joint")
         raise EventError(
-            f"there is no {self._names[leg]}, because {problem}; wait for the next election, or"
-            " name a joint"
+            f"there is no {'single ' if boards else ''}{self._names[leg]}, because {problem}; wait"
+            " for the next election, or name a joint"
         )
 
     def _last_unplugged(self, leg: int) -> int:

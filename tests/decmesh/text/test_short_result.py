@@ -45,10 +45,11 @@ def test_the_tour_shows_its_failed_elections_its_leaders_and_each_fault_once():
         "Latency at most 2 ms to agreement (simulated, 35 of 40)",
         "Leaders exactly one for 86.1 % of the time",
         "several leaders for 300 ms at 1.902 s, caused by ankle-knee cut",
-        "1 other time, for 200 ms in all",
+        "1 more time, for 200 ms",
         "no leader for 52 ms at 2.65 s, caused by hip unplugged",
-        "Faults 0.5 to 1.45 s knee-hip: loss 30 %; all agree 52 ms after its end",
-        "1.85 to 2.15 s ankle-knee cut; all agree 52 ms after its end",
+        "Faults 0.5 to 1.45 s knee-hip: loss 30 %",
+        "all agree 52 ms after the repair",
+        "1.85 to 2.15 s ankle-knee cut; all agree 52 ms after the repair",
         "2.65 to 3.15 s hip, the leader, unplugged; next leader in 52 ms",
         "all agree 52 ms after its return",
     ]
@@ -59,7 +60,7 @@ def test_a_lasting_cut_has_an_open_overlap_and_no_recovery():
         "Leaders exactly one for 83.4 % of the time",
         "several leaders for 198 ms, from 1.002 s to the end",
         "caused by all links cut",
-        "Faults from 1 s all links cut; the leader knee lost all links",
+        "Faults from 1 s all links cut; that cut off the leader, knee",
     ]
 
 
@@ -100,9 +101,9 @@ def test_only_a_link_fault_gets_the_recovery_of_a_heal_in_the_same_tick():
         f'{during}, do="push", segment="trunk", force_n=5',
     )
     assert printed[-4].startswith("Faults 0.15 to 0.25 s knee-hip cut")
-    assert printed[-3] == "all agree 52 ms after its end"
+    assert printed[-3] == "all agree 52 ms after the repair"
     assert printed[-2] == "0.151 to 0.251 s knee motor: jammed"
-    assert printed[-1].startswith("Disturbance 0.15 to 0.25 s push")
+    assert printed[-1].startswith("Disturbance 0.152 to 0.252 s push")
 
 
 def test_a_shortened_list_retains_the_repair_without_a_recovery():
@@ -111,7 +112,7 @@ def test_a_shortened_list_retains_the_repair_without_a_recovery():
         *(f'at_s={at_s:.2f}, do="cut", link="knee-hip", duration_s=0.01' for at_s in starts_s)
     )
     assert printed[-3:] == [
-        "1.15 to 1.16 s knee-hip cut; the leader hip lost all links",
+        "1.15 to 1.16 s knee-hip cut; that cut off the leader, hip",
         "no correct election followed",
         "2 more decmesh report shows all",
     ]
@@ -127,16 +128,16 @@ def test_a_plug_without_elections_shows_its_first_torque():
 def test_a_command_on_a_board_is_one_row(one_way, links):
     printed = after_events(f'at_s=0.15, do="cut", link="knee", duration_s=0.1, one_way={one_way}')
     rows = " ".join(printed).partition("Faults ")[2]
-    assert rows.startswith(f"0.15 to 0.251 s {links} knee cut;")
-    assert rows.endswith("all agree 51 ms after its end")
-    assert rows.count("cut") == 1
+    assert rows.startswith(f"0.15 to 0.251 s {links} knee cut")
+    assert rows.endswith("all agree 51 ms after the repair")
+    assert rows.count("knee") == 1
 
 
 def test_a_command_on_a_board_stays_one_fault_after_a_heal_of_one_link():
     events = 'at_s=0.15, do="cut", link="knee"', 'at_s=0.25, do="heal", link="knee-hip"'
     assert after_events(*events)[-3:] == [
         "Faults from 0.15 s links of knee cut, on knee-hip until 0.25 s",
-        "the leader hip lost all links",
+        "that cut off the leader, hip",
         "at 0.25 s knee-hip healed; no correct election followed",
     ]
 
@@ -165,4 +166,4 @@ def test_the_cable_between_two_legs_hides_no_recovery(joint, time_ms):
     cut = f'event=[{{at_s=0.1, do="cut", link="{joint}", duration_s=0.05}}]'
     rows = " ".join(lines("biped", "run.duration_s=0.3", cut)).partition("Faults ")[2]
     assert rows.startswith(f"0.1 to 0.151 s links of {joint} cut")
-    assert f"all agree {time_ms} ms after its end" in rows
+    assert f"all agree {time_ms} ms after the repair" in rows
