@@ -177,9 +177,9 @@ def twin_digest(*settings: str, source: str = "paper") -> str:
 class Launched:
     """A running `decmesh run` with its own folder. Joints without a board are braked."""
 
-    def __init__(self, folder: Path, *options: str) -> None:
+    def __init__(self, folder: Path, *options: str, source: str = "paper") -> None:
         self.folder = folder
-        command = ["run", "paper", "--out", str(folder), *options]
+        command = ["run", source, "--out", str(folder), *options]
         settings = ["--set", "run.duration_s=600", "--set", "unattended.how=braked"]
         self.launcher = start_decmesh(
             *command, *settings, stderr=subprocess.PIPE, stdout=subprocess.DEVNULL
@@ -187,7 +187,7 @@ class Launched:
         self._client: ControlClient | None = None
         try:
             eventually(self._is_reachable)
-            eventually(lambda: self.status().tick > 0)
+            eventually(lambda: status_of(folder.resolve())["tick"] > 0)
         except BaseException:
             self.kill()
             raise
