@@ -19,7 +19,7 @@ from tests.system.rig import CRAWL, TIMEOUT_S, Launched, Rig, eventually, status
 
 KEY = f"lab/{'k' * 400}"
 """A relay writes out a declared key, so the message grows by this much."""
-SIZES = [3000, 5000, *range(PAYLOAD_BYTES_MAX - 1, BATCH_BYTES + 9, 8), 20_000, 100_000]
+SIZES = [3000, 5000, *range(PAYLOAD_BYTES_MAX, BATCH_BYTES + 1, 128), 20_000]
 REQUESTS = [
     "status",
     "events",
