@@ -1,0 +1,121 @@
+"""The repeat without faults neither replaces a program's log nor changes the state of a class."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging import follow_up_run
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.load import load
+from protocol.robot.scenario import ScenarioError
+from tests.commands import decmesh
+from tests.decmesh.emulation import needs_linux
+
+pytestmark = pytest.mark.usefixtures("_in_empty_folder")
+TICKS = 1000
+PROGRAM = """
+import json, sys
+
+for line in sys.stdin:
+    message, reply = json.loads(line), {}
+    if message["type"] == "start":
+        params = message["params"]
+        log = open(params["log"], "w", buffering=params["buffering"])
+        with open(params["starts"], "a") as starts:
+            print("start", file=starts)
+    else:
+        load, error_rad = message["supported"], message["error_rad"]
+        print(error_rad, file=log)
+        law_nm = 60 * error_rad + 20 * message["rate_rad_s"]
+        reply["torque_nm"] = -load["mass_kg"] * 9.81 * load["x_m"] - law_nm
+    print(json.dumps(reply), flush=True)
+"""
+LAW = """
+import numpy
+
+class Servo:
+    def __init__(self, config):
+        self.tick_s = config.tick_s
+
+    def torque_nm(self, seen):
+        state, load = {state}, seen.body.supported
+        state["sum_nm"] = state.get("sum_nm", 0.0) + 100 * seen.error_rad * self.tick_s
+        law_nm = 60 * seen.error_rad + 20 * seen.rate_rad_s + state["sum_nm"]
+        return -load.mass_kg * 9.81 * load.x_m - law_nm
+"""
+IN_GLOBAL, IN_LIBRARY = "globals()", "vars(numpy)"
+REQUIRED = "--require", "fell == 0"
+UNPLUG = "event=[{at_s=0.29, do='unplug', joint='knee'}]"
+
+
+def program(log: str = "hip.log", buffering: int = 1, joint: str = "hip") -> str:
+    Path("agent.py").write_text(PROGRAM)
+    params = f'log = "{log}", starts = "{Path.cwd()}/starts", buffering = {buffering}'
+    params += ', command = "{python} agent.py"'
+    return f'board.{joint} = {{ controller = "program:Program", params = {{ {params} }} }}'
+
+
+def law(state: str = IN_GLOBAL) -> str:
+    Path("law.py").write_text(LAW.format(state=state))
+    return 'board.hip.controller = "law:Servo"'
+
+
+def robot(*boards: str) -> str:
+    lines = 'extends = "wireless"', "run.duration_s = 1", "link = [{ loss = 0.4 }]", *boards
+    Path("robot.toml").write_text("\n".join(lines))
+    return "robot.toml"
+
+
+def status(file: str, *options: str) -> str:
+    decmesh("run", file, "--twin", "--no-mcap", "--out", "judged", *options, cwd=Path.cwd())
+    return json.loads(Path("judged/summary.json").read_text())["status"]
+
+
+def test_only_a_robot_whose_laws_are_all_programs_has_its_repeat_first():
+    robots = [(), (program(),), (law(),), (law(), program(joint="knee"))]
+    are_first = [follow_up_run._has_only_programs(load(robot(*each))) for each in robots]
+    assert are_first == [False, True, False, False]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("is_absolute", "buffering"), [(True, 1), (True, 1 << 16), (False, 1)])
+def test_the_log_of_a_program_begins_with_the_run(is_absolute, buffering):
+    log = Path("hip.log").absolute() if is_absolute else Path("hip.log")
+    file = robot(program(str(log), buffering))
+    decmesh("run", file, "--twin", "--no-mcap", cwd=Path.cwd())
+    own_lines = log.read_text().splitlines()
+    Path("starts").unlink()
+    assert status(file, *REQUIRED) == "pass"
+    assert len(own_lines) >= TICKS
+    assert log.read_text().splitlines()[:TICKS] == own_lines[:TICKS]
+    assert len(Path("starts").read_text().splitlines()) == 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("code", [law, program])
+@pytest.mark.parametrize(("rounds", "expected"), [(2, "fail"), (3, "pass")])
+def test_the_repeat_decides_for_a_robot_with_custom_code(code, rounds, expected):
+    assert status(robot(code()), *REQUIRED, f"--set=election.rounds={rounds}") == expected
+
+
+@pytest.mark.slow
+@needs_linux("forks")
+def test_a_class_that_keeps_its_state_in_a_library_passes():
+    assert status(robot(law(IN_LIBRARY)), *REQUIRED, "--set=election.rounds=3") == "pass"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("events", "expected"), [([UNPLUG], "fail"), ([], "inconclusive")])
+def test_an_error_of_the_first_repeat_hides_no_later_fall(events, expected, monkeypatch):
+    def fail(*_arguments, **_options):
+        raise ScenarioError("no such robot")
+
+    monkeypatch.setattr(follow_up_run, "failures_without_faults", fail)
+    monkeypatch.setattr(follow_up_run, "_has_only_programs", lambda _scenario: True)
+    run = simulated(load("wireless", ["run.duration_s=0.3", "link.loss=0.6", *events]))
+    analysis = RunAnalysis(run, follow_up=FollowUpPolicy.GATE)
+    assert analysis.follow_up_plan().repeats_elections
+    assert (analysis.status, analysis.follow_up.fell) == (expected, bool(events))
