@@ -18,10 +18,12 @@ LEANING = ["board.0.initial_deg=4", "board.1.initial_deg=4", "board.2.initial_de
 PERIOD_TICKS = 20
 
 
-def leaning_robot(events: str, epochs: int) -> Scenario:
-    period_s = PERIOD_TICKS / 1000
+def leaning_robot(
+    events: str, epochs: int, *settings: str, period_ticks: int = PERIOD_TICKS
+) -> Scenario:
+    period_s = period_ticks / 1000
     timing = [f"election.period_s={period_s}", f"run.duration_s={epochs * period_s}"]
-    return load("paper", [*LEANING, *timing, f"event=[{events}]"])
+    return load("paper", [*LEANING, *timing, *settings, f"event=[{events}]"])
 
 
 def assert_matches(name: str, paragraphs: Iterable[str], config: pytest.Config) -> None:

@@ -1,4 +1,4 @@
-"""Readable transcripts of a hot-plug and of overlapping faults: the other `*.txt` in this folder.
+"""Readable transcripts of faults: `hot_plug.txt` and `overlapping_*.txt` beside this file.
 
 They list the plant's events, and each change in a board's torque frame or in its motor's output.
 """
@@ -14,6 +14,7 @@ from protocol.robot.scenario import Scenario
 from protocol.robot.states import State
 from protocol.wire.frames import TorqueFrame, decode
 from tests.decmesh.reference_runs import run_twin
+from tests.transcripts.changes import Facts, describe_tick, only_changes
 from tests.transcripts.stored import JOINTS, assert_matches, leaning_robot
 
 LEGEND = """\
@@ -31,9 +32,6 @@ ABSENT = "has no board"
 FULL, LIMITED, NO_TORQUE = (
     f"motor applies {torque}" for torque in ("the command", "less than the command", "no torque")
 )
-
-Facts = dict[tuple[str, str], str]
-"""Descriptions by joint and subject: `state`, `y`, `motor` or the name of a neighbour."""
 
 
 class Story(NamedTuple):
@@ -113,21 +111,9 @@ def facts_of(record: TickRecord, scenario: Scenario) -> Facts:
 
 
 def changes_by_tick(scenario: Scenario) -> Iterator[tuple[TickRecord, Facts]]:
-    """Yield each tick after the warm-up, with the facts that differ from the tick before."""
-    before: Facts = {}
-    for record in run_twin(scenario)[0]:
-        if record.tick >= 0:
-            facts = facts_of(record, scenario)
-            yield record, {key: text for key, text in facts.items() if before.get(key) != text}
-            before = facts
-
-
-def describe_tick(record: TickRecord, changes: Facts, formatter: EventFormatter) -> Iterator[str]:
-    yield f"tick {record.tick}"
-    yield from (f"  event  {formatter.event(event)}" for event in record.events)
-    for joint in JOINTS:
-        texts = [text for (owner, _), text in changes.items() if owner == joint]
-        yield from (f"  {'' if index else joint:6} {text}" for index, text in enumerate(texts))
+    """Yield each tick after the warm-up, with its changes."""
+    records = (record for record in run_twin(scenario)[0] if record.tick >= 0)
+    return only_changes((record, facts_of(record, scenario)) for record in records)
 
 
 @pytest.mark.parametrize("name", STORIES)
