@@ -10,11 +10,11 @@ PLAIN, NO_MCAP = "run", "run --no-mcap"
 
 
 def group(settings: Settings) -> Group:
-    """Return both commands, and the plain one in the baseline if there is one."""
+    """Return both commands, and the same in the baseline if there is one."""
     checkouts = checkouts_of(settings)
     contenders = [
         Contender(PLAIN, partial(_with_mcap, checkouts[""])),
-        Contender(NO_MCAP, partial(checkouts[""].in_terminal, f"{RUN} --no-mcap")),
+        Contender(NO_MCAP, partial(_without_mcap, checkouts[""])),
     ]
     ratios = [
         Ratio("--no-mcap, speed-up (goal: at least 3)", NO_MCAP, PLAIN, "seconds", inverted=True),
@@ -24,7 +24,15 @@ def group(settings: Settings) -> Group:
         contenders.append(Contender(PLAIN + BASELINE, partial(_with_mcap, checkouts[BASELINE])))
         label = "run, of baseline's peak memory (goal: at most 1)"
         ratios.append(Ratio(label, PLAIN, PLAIN + BASELINE, "peak_mb"))
+        earlier = NO_MCAP + BASELINE
+        contenders.append(Contender(earlier, partial(_without_mcap, checkouts[BASELINE])))
+        label = "--no-mcap, speed-up over the baseline (goal: at least 1.1 over 0.13.0)"
+        ratios.append(Ratio(label, NO_MCAP, earlier, "seconds", inverted=True))
     return Group("verdict", "20 s of twenty modules in a terminal, s", contenders, ratios)
+
+
+def _without_mcap(checkout: Checkout) -> Figures:
+    return checkout.in_terminal(f"{RUN} --no-mcap")
 
 
 def _with_mcap(checkout: Checkout) -> Figures:
