@@ -15,7 +15,8 @@ ARGUMENTS = {
         name: name for name in ("workers", "vary", "seeds", "samples", "measure", "boards", "graph")
     },
     **{name: name for name in ("loss", "epochs", "rounds", "protocol", "bus", "frame", "edges")},
-    **{name: name for name in ("channel", "range", "weakest", "noise")},
+    **{name: name for name in ("channel", "range", "weakest", "noise", "timer")},
+    "failover": "failover=True",
     "exact": "exact=True",
     "burst": "burst_ms",
     "third-column": "third_column",

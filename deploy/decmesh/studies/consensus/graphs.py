@@ -162,3 +162,11 @@ def _draw_below(count: Integers | int, seed: int, boards: Integers, purpose: int
     """Draw a number below `count` for each board, independently of losses and urgencies."""
     bits = draws(link_roots(seed, boards, boards), _BEFORE_ALL_TICKS, purpose)
     return (bits % np.asarray(count).astype(np.uint64)).astype(np.int64)
+
+
+@cache
+def link_count(topology: Topology) -> int:
+    """Return the pairs of boards that are connected in at least one direction."""
+    table = arc_table(topology)
+    arcs = zip(table.senders.tolist(), table.receivers.tolist(), strict=True)
+    return len({frozenset(arc) for arc in arcs})

@@ -21,6 +21,7 @@ from decmesh.studies.consensus.graphs import Topology, arc_table
 from decmesh.studies.consensus.round_cost import round_ticks
 from decmesh.studies.consensus.step_choice import first_board
 from decmesh.studies.labels import loss_label
+from decmesh.work_count import count_ticks
 from module_agent.firmware.config import BoardConfig, ElectionConfig
 from module_agent.firmware.controller import FaultError
 from module_agent.firmware.election.elector import urgency
@@ -55,6 +56,7 @@ def run_step_case(case: ConsensusCase) -> tuple[list[Epoch], str | None]:
         network.warm_up()
         while len(epochs) < case.epochs:
             epochs.append(network.run_epoch(len(epochs)))
+            count_ticks(case.boards * case.period_ticks)
     except (_BoardFailedError, ScenarioError) as error:
         note_error(error)
         failed = range(len(epochs), case.epochs)

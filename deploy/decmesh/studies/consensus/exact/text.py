@@ -52,6 +52,7 @@ def exact_report(
         yield ""
     for paragraph in _scope(results):
         yield _wrapped(paragraph)
+    yield "The boards share a clock. Without --exact, --timer gossip gives each its own."
     if written := [scenario for scenario in scenarios if scenario.text]:
         path = quote_path(folder / written[0].name)
         yield "\nTo reproduce a failure on the robot, and to draw it:"
