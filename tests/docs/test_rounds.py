@@ -1,5 +1,6 @@
 """The examples of "Rounds and latency" and "Several hosts" give the documented results."""
 
+import csv
 import re
 from pathlib import Path
 
@@ -14,6 +15,8 @@ pytestmark = pytest.mark.slow
 
 ROUNDS = CHAPTERS / "rounds.md"
 HOSTS = CHAPTERS / "hosts.md"
+MEDIAN_FAILOVER = r"(?:Raft|max-consensus) +6 +\d+ +(\d+)"
+"""A row of protocol, R, lost leaders and the median fail-over."""
 RARE_FAILURES = blocks(CHAPTERS / "reference/exact-elections.md")[0]
 SESSIONS = [b for b in (*blocks(ROUNDS), *blocks(HOSTS), RARE_FAILURES) if b.kind == "console"]
 
@@ -39,8 +42,22 @@ def test_example_prints_the_documented_output(block: Block, tmp_path: Path) -> N
 def test_own_protocol_gets_its_wall_clock_latency_and_failover(tmp_path: Path) -> None:
     printed = output_of(command_of("Compare your protocol with max-consensus"), tmp_path)
     assert re.search(r"wall +wall", printed)
-    raft_ms, built_in_ms = map(int, re.findall(r"(\d+) +1/1", printed))
+    raft_ms, built_in_ms = map(int, re.findall(MEDIAN_FAILOVER, printed.split("Leaders")[1]))
     assert raft_ms > built_in_ms > 0
+
+
+def test_protocols_without_a_shared_clock_differ_as_described(tmp_path: Path) -> None:
+    command = command_of("Compare protocols without a shared clock")
+    shorter = command.replace("3,5,10,15,20", "3,5").replace("--epochs 400", "--epochs 60")
+    output_of(f"{shorter} --out out", tmp_path)
+    rows = list(csv.DictReader((tmp_path / "out/consensus.csv").read_text("utf-8").splitlines()))
+    assert [row["epochs"] for row in rows] == ["60"] * 4
+    assert (tmp_path / "out/consensus.svg").exists()
+    for plain, quorum in zip(rows[::2], rows[1::2], strict=True):
+        assert abs(float(plain["election_ms_p50"]) - float(quorum["election_ms_p50"])) <= 1
+        assert float(plain["overlap_ms"]) > float(quorum["overlap_ms"]) == 0
+        for column in ("decision_ms_p50", "failover_ms_p50"):
+            assert float(plain[column]) < float(quorum[column])
 
 
 @pytest.mark.processes

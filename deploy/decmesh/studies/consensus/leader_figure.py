@@ -61,6 +61,7 @@ def leader_captions(
     )
     if any(row.failovers and row.failover_ms.max is None for row in rows):
         yield f"A fail-over is followed for {OUTAGE_PERIODS_MAX} elections; some had not ended."
+    yield "A fail-over ends when one board leads, and no other joins it within R ticks."
     yield "All panels include the outages. Elections follow without a pause."
     failed: dict[str, list[float]] = {}
     for row in rows:
