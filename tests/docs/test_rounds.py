@@ -15,8 +15,8 @@ pytestmark = pytest.mark.slow
 
 ROUNDS = CHAPTERS / "rounds.md"
 HOSTS = CHAPTERS / "hosts.md"
-MEDIAN_FAILOVER = r"(?:Raft|max-consensus) +6 +\d+ +(\d+)"
-"""A row of protocol, R, lost leaders and the median fail-over."""
+MEDIAN_FAILOVER = r"(?:Raft|max-consensus) +\d+ +(\d+)"
+"""A row of protocol, lost leaders and the median fail-over."""
 RARE_FAILURES = blocks(CHAPTERS / "reference/exact-elections.md")[0]
 SESSIONS = [b for b in (*blocks(ROUNDS), *blocks(HOSTS), RARE_FAILURES) if b.kind == "console"]
 

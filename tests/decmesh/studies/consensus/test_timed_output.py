@@ -68,13 +68,10 @@ def test_a_note_names_the_cores_that_the_boards_outnumber(cores, is_noted):
     assert ("core" in legend(row)) == is_noted
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("graph", "boards", "timer", "delay"),
-    [
-        ("ring", 4, "plant", 0),
-        pytest.param("ring", 10, "plant", 2, marks=pytest.mark.slow),
-        pytest.param("ring", 8, "gossip", 3, marks=pytest.mark.slow),
-    ],
+    [("ring", 4, "plant", 0), ("ring", 10, "plant", 2), ("ring", 8, "gossip", 3)],
 )
 def test_the_suggested_rounds_let_raft_win(graph, boards, timer, delay):
     def raft(rounds):
