@@ -14,6 +14,7 @@ import zenoh
 from decmesh.launch.control_client import ControlClient, find_rig, tools_config
 from protocol.wire import keys
 from protocol.wire.control_requests import PAYLOAD_BYTES_MAX, encode_control_request
+from protocol.wire.frames import seal
 from protocol.wire.wiring import BATCH_BYTES
 from tests.system.rig import CRAWL, TIMEOUT_S, Launched, Rig, eventually, status_of
 
@@ -148,3 +149,24 @@ def test_a_reply_above_the_batch_arrives_in_parts(
         tick = client.status().tick
         eventually(lambda: client.status().tick > tick + 1)
         assert [board.incarnation for board in client.status().boards] == [1, 1, 1]
+
+
+@pytest.mark.parametrize("mode", [["--pace", "0.2"], [], ["--rate", "100"]], ids=str)
+@pytest.mark.usefixtures("_long_lease")
+def test_a_message_on_a_wildcard_key_ends_no_process(tmp_path: Path, mode: list[str]) -> None:
+    """Such a message reaches every subscriber, but its key names no board."""
+    run = Launched(tmp_path / "run", *mode)
+    try:
+        with clients(str(run.folder), range(3)) as sessions:
+            for number, session in enumerate(sessions):
+                assert command_reply(session, "status", number)
+                for key in ("**", "dec/**", keys.torque("robot", "*"), keys.fault("robot", "*")):
+                    session.put(key, b"hello")
+                    session.put(key, seal(b"hello"))
+                    session.delete(key)
+                assert command_reply(session, "status", 10 + number)
+        tick = run.status().tick
+        eventually(lambda: run.status().tick > tick + 20)
+        assert [board.incarnation for board in run.status().boards] == [1, 1, 1]
+    finally:
+        run.kill()
