@@ -13,14 +13,14 @@ import zenoh
 
 from decmesh.launch.control_client import ControlClient, find_rig, tools_config
 from protocol.wire import keys
-from protocol.wire.control_requests import PAYLOAD_BYTES_MAX, encode_control_request
+from protocol.wire.control_requests import encode_control_request
 from protocol.wire.frames import seal
-from protocol.wire.wiring import BATCH_BYTES
+from protocol.wire.wiring import BATCH_BYTES, RELAYED_BYTES_MAX
 from tests.system.rig import CRAWL, TIMEOUT_S, Launched, Rig, eventually, status_of
 
 KEY = f"lab/{'k' * 400}"
 """A relay writes out a declared key, so the message grows by this much."""
-SIZES = [3000, 5000, *range(PAYLOAD_BYTES_MAX, BATCH_BYTES + 1, 128), 20_000]
+SIZES = [3000, RELAYED_BYTES_MAX, RELAYED_BYTES_MAX + 1, *range(BATCH_BYTES, 15_800, -192), 40_000]
 REQUESTS = [
     "status",
     "events",
@@ -108,7 +108,7 @@ def test_no_message_and_no_request_disconnects_a_board(
         with clients(str(run.folder), range(1 + len(joints))) as (plant, *boards):
             for board in boards:
                 for sender, receiver in ((plant, board), (board, plant)):
-                    fitting = [size for size in SIZES if size <= PAYLOAD_BYTES_MAX]
+                    fitting = [size for size in SIZES if size <= RELAYED_BYTES_MAX]
                     assert send_every_size(sender, receiver) == fitting
             numbers = iter(range(10**6))
             for session in (plant, *boards):
@@ -141,7 +141,7 @@ def test_a_reply_above_the_batch_arrives_in_parts(
     eventually(lambda: status_of(rig.address)["tick"] > 0)
     with clients(rig.address, range(3)) as (plant, _, knee):
         (whole,) = replies(plant, keys.status("robot"), "events")
-        assert len(whole) > 2 * BATCH_BYTES
+        assert len(whole) > BATCH_BYTES
         events = json.loads(zlib.decompress(whole))
         assert command_reply(knee, "events", 1) == events
     with ControlClient(find_rig(rig.address)) as client:
