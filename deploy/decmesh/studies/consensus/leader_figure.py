@@ -63,6 +63,8 @@ def leader_captions(
         yield f"A fail-over is followed for {OUTAGE_PERIODS_MAX} elections; some had not ended."
     yield "A fail-over ends when one board leads, and no other joins it within R ticks."
     yield "All panels include the outages. Elections follow without a pause."
+    if graphs := dict.fromkeys(row.graph for row in rows if row.bounds.can_split):
+        yield f"An outage can split {', '.join(graphs)}; a fail-over then covers only one part."
     failed: dict[str, list[float]] = {}
     for row in rows:
         failed.setdefault(line_of(row), []).append(row.failed)

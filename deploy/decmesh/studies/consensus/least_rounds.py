@@ -1,7 +1,7 @@
 """The rounds that a case needs on lossless links."""
 
 from decmesh.studies.consensus.case import ConsensusCase
-from decmesh.studies.consensus.diameter import hops_without_one_board
+from decmesh.studies.consensus.diameter import without_one_board
 from decmesh.studies.consensus.graphs import arc_table
 from protocol.robot.election_protocols import find_protocol
 
@@ -27,7 +27,7 @@ def _crossing_rounds(case: ConsensusCase, *, is_repeated: bool) -> int:
     """Return the rounds of one crossing. If another follows, each starts with the schedule."""
     rounds = case.lossless_rounds
     if case.variant.failover:
-        detour = hops_without_one_board(case.topology) * (1 + case.variant.delay_rounds)
+        detour = without_one_board(case.topology).hops * (1 + case.variant.delay_rounds)
         rounds = max(rounds, detour)
     period = len(arc_table(case.topology).present) if is_repeated else 1
     return -(-rounds // period) * period

@@ -15,7 +15,12 @@ from decmesh.studies.consensus.loss_lists import parse_losses
 from decmesh.studies.consensus.network import BatchResult
 from decmesh.studies.consensus.round_trip_advice import round_trip_advice
 from decmesh.studies.consensus.run import rows
-from decmesh.studies.consensus.table import consensus_table, leader_table, legend_lines
+from decmesh.studies.consensus.table import (
+    consensus_table,
+    leader_legend_lines,
+    leader_table,
+    legend_lines,
+)
 from protocol.process.exit_codes import ExitCode
 from tests import commands
 from tests.decmesh.studies.consensus.timed_cases import RAFT, timed_case, timed_row
@@ -53,6 +58,12 @@ def test_both_tables_of_the_guide_fit_a_terminal():
     assert max(natural_width(table(results)) for table in (consensus_table, leader_table)) <= 80
 
 
+@pytest.mark.parametrize(("graph", "can_split"), [("ring", False), ("line", True), ("tree", True)])
+def test_a_graph_that_an_outage_can_split_is_named(graph, can_split):
+    lines = "\n".join(leader_legend_lines([row_of([3], graph, 5), row_of([3], "ring", 4)]))
+    assert (f"can split {graph}." in lines, "split" in lines) == (can_split, can_split)
+
+
 def test_one_line_names_the_shared_clock():
     shared, own = row_of([], timer="plant", failover=False), row_of([])
     for results in ([shared], [shared, own], [shared._replace(bus="can")]):
@@ -87,6 +98,8 @@ def test_the_suggested_rounds_shorten_no_other_row_and_are_not_repeated():
         enabled_0=1, enabled_1=0
     )
     assert round_trip_advice([never_won]).endswith("--rounds 10")
+    assert round_trip_advice([never_won._replace(enabled_0=2, enabled_1=1)]).endswith("--rounds 10")
+    assert round_trip_advice([never_won._replace(enabled_1=1)]) is None
     assert round_trip_advice([never_won, row_of([], rounds=40)]).endswith("--rounds 40")
     assert "--rounds" not in round_trip_advice([never_won._replace(rounds=10)])
 
