@@ -38,7 +38,8 @@ os.execv(sys.argv[3], sys.argv[3:])
 """
 """Chromium reads from descriptor 3 and writes to 4."""
 TIMEOUT_S = 30.0
-KEY_CODES = {"Tab": 9, "Enter": 13, "Escape": 27, " ": 32, "ArrowLeft": 37, "ArrowRight": 39}
+KEY_CODES = {"Tab": 9, "Enter": 13, "Escape": 27, " ": 32}
+KEY_CODES |= {"ArrowLeft": 37, "ArrowUp": 38, "ArrowRight": 39, "ArrowDown": 40}
 MIDDLE = """(() => {
   const element = document.querySelector(%s);
   element.scrollIntoView({block: "nearest"});

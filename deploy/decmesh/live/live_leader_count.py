@@ -25,8 +25,8 @@ class LiveLeaderCount:
         """The first tick in which a board reported an epoch."""
         self._newest = deque[Stretch](maxlen=STRETCHES_KEPT)
 
-    def add(self, first_tick: int, flags: BoardFlags) -> None:
-        """Add the next ticks, which the elections must already have."""
+    def add(self, first_tick: int, flags: BoardFlags) -> list[Stretch]:
+        """Add the next ticks, which the elections must already have, and return their stretches."""
         if self._first_epoch_tick is None and (in_epoch := (flags.epoch >= 0).any(axis=1)).any():
             self._first_epoch_tick = first_tick + int(np.argmax(in_epoch))
         added = [*stretches(first_tick, flags.state, flags.enabled)]
@@ -40,6 +40,7 @@ class LiveLeaderCount:
                 [*self._newest, *added], end_tick
             )
         self._newest += added
+        return added
 
     def _first_counted_tick(self) -> int | None:
         """Return the `first_counted_tick` of the whole run, of which only a window is kept."""

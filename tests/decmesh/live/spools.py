@@ -1,8 +1,12 @@
 """Random runs, and the timeline of a robot that is still writing their spool."""
 
+import json
 from random import Random
 
+import msgspec
+
 from decmesh.live.live_timeline import LiveTimeline
+from decmesh.live.server import Request
 from plant_server.spool import spool as spool_module
 from plant_server.spool.spool import SpoolWriter
 from tests.decmesh.spools import native_spool
@@ -43,6 +47,12 @@ def random_faults(seed, duration_s=0.4):
         *ELECTIONS[seed % len(ELECTIONS)],
         f"event=[{', '.join(events)}]",
     )
+
+
+def get(routes, name, **numbers):
+    """Return the reply of a route as the page gets it."""
+    request = Request({key.rstrip("_"): value for key, value in numbers.items()})
+    return json.loads(msgspec.json.encode(routes[f"GET {name}"](request)))
 
 
 def growing_timeline(source, folder, monkeypatch, chunk_bytes=6000):

@@ -1,13 +1,11 @@
 """The timeline's figures, cells and messages, for a growing spool and for its recording."""
 
-import json
 import math
 from collections import Counter
 from dataclasses import replace
 from functools import cache
 from types import SimpleNamespace
 
-import msgspec
 import numpy as np
 import pytest
 from matplotlib.figure import Figure
@@ -17,14 +15,12 @@ from decmesh.live.frame_loss import LOOKBACK_TICKS
 from decmesh.live.live_timeline import LiveTimeline
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.recorded_timeline import recorded_routes
-from decmesh.live.server import Request
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.network.election_latency import election_latency
 from decmesh.plots.drawing import draw_enabled
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import PER_TICK, STATES
-from plant_server.spool import spool as spool_module
-from plant_server.spool.spool import SpoolWriter
+from tests.decmesh.live.spools import get, growing_timeline
 from tests.decmesh.recordings import read_back
 from tests.decmesh.spools import native_spool, realtime_spool
 
@@ -71,27 +67,16 @@ def recorded(name):
     return RecordedRun(name, read_back(records(name)))
 
 
-def get(routes, name, **numbers):
-    request = Request({key.rstrip("_"): value for key, value in numbers.items()})
-    return json.loads(msgspec.json.encode(routes[f"GET {name}"](request)))
-
-
 def follow_growing_spool(source, folder, monkeypatch):
     """Grow a spool in unaligned steps; return the live routes and all cells received."""
-    monkeypatch.setattr(spool_module, "CHUNK_BYTES", 6000)
-    with SpoolWriter(folder / "whole", source.scenario) as writer:
-        for record in source.ticks:
-            writer.append(record, None)
-    data, path, cells = (folder / "whole").read_bytes(), folder / "run.spool", []
-    routes, settled_tick = LiveTimeline(path).routes, 0
-    assert get(routes, "epochs")["note"]
-    with path.open("wb", buffering=0) as file:
-        for start in range(0, len(data), 5001):
-            file.write(data[start : start + 5001])
-            update = get(routes, "epochs", from_=settled_tick)
-            cells = [cell for cell in cells if cell["first_tick"] < settled_tick]
-            cells += update.get("cells", [])
-            settled_tick = update.get("settled_tick", 0)
+    cells, settled_tick = [], 0
+    assert get(LiveTimeline(folder / "run.spool").routes, "epochs")["note"]
+    for timeline in growing_timeline(source, folder, monkeypatch):
+        routes = timeline.routes
+        update = get(routes, "epochs", from_=settled_tick)
+        cells = [cell for cell in cells if cell["first_tick"] < settled_tick]
+        cells += update.get("cells", [])
+        settled_tick = update.get("settled_tick", 0)
     return routes, cells
 
 

@@ -1,0 +1,99 @@
+"""The faults and events that the page gets stay few with a long link trace."""
+
+import msgspec
+import pytest
+
+from decmesh.live import event_views, fault_spans
+from decmesh.live.event_views import LiveEvents
+from decmesh.live.fault_spans import LiveFaults, recorded_faults
+from decmesh.live.recorded_run import RecordedRun
+from decmesh.recording.trajectory import trajectory
+from plant_server.process.event_log import EventLog
+from plant_server.spool.spool import SpoolWriter
+from protocol.robot.event_text import EventFormatter
+from protocol.robot.events import Push
+from tests.decmesh.live.spools import get, growing_timeline, random_faults
+from tests.decmesh.recordings import read_back
+from tests.decmesh.spools import native_spool
+
+FAULTS = (
+    'event=[{at_s=0.105, do="faults", link="knee-hip", loss=0.3, duration_s=0.04},'
+    ' {at_s=0.205, do="cut", link="ankle-knee", duration_s=0.03}]'
+)
+
+
+def traced(samples):
+    """Return a run with a sample every 10 ms, of which every 25th is an outage."""
+    rows = [[i / 100, i % 3, 1 if i % 25 == 7 else 0.01 * (i % 2)] for i in range(samples)]
+    return native_spool("paper", f"run.duration_s={samples / 100}", f"link.trace={rows}", FAULTS)
+
+
+def events_of(source):
+    return [(record.tick, event) for record in source.ticks for event in record.events]
+
+
+def test_a_running_robot_lists_the_faults_and_outages_of_its_recording():
+    source = traced(50)
+    live = LiveFaults(source.scenario)
+    live.add(events_of(source))
+    recorded = recorded_faults(trajectory(source.scenario, source.ticks, source.outcome))
+    listed = [
+        sorted((f.first_tick, f.end_tick, f.name) for f in faults if f.end_tick < 500)
+        for faults in (live.since(0), recorded)
+    ]
+    assert listed[0] == listed[1]
+    assert [name for *_, name in listed[0]] == [
+        "all links: outage in the trace",
+        "knee-hip: loss 30 %",
+        "ankle-knee cut",
+        "all links: outage in the trace",
+    ]
+
+
+@pytest.mark.slow
+def test_neither_replies_nor_work_grow_with_a_trace(tmp_path, monkeypatch):
+    replays, listed_faults = [], fault_spans.listed_faults
+    monkeypatch.setattr(
+        fault_spans, "listed_faults", lambda run: replays.append(run.events) or listed_faults(run)
+    )
+    sizes, tick = [], 0
+    for timeline in growing_timeline(traced(600), tmp_path, monkeypatch, chunk_bytes=20_000):
+        reply = get(timeline.routes, "epochs", lanes_from=tick)
+        tick = reply.get("lanes_settled_tick", 0)
+        sizes.append(len(msgspec.json.encode([reply.get("faults"), reply.get("lanes")])))
+    assert len(sizes) > 50
+    assert max(sizes[-20:]) < 2 * max(sizes[:30])
+    assert len(replays) < 10
+    assert len(replays[-1]) < 30
+
+
+def test_the_steps_of_a_trace_are_not_listed_as_events(tmp_path):
+    source = traced(30)
+    with SpoolWriter(tmp_path / "run.spool", source.scenario):
+        pass
+    events = LiveEvents(EventFormatter.from_scenario(source.scenario), tmp_path / "run.spool")
+    events.add(events_of(source), missed=0)
+    assert {view.tick for view in events.after(0)} == {105, 145, 205, 235}
+
+
+def test_a_late_page_gets_only_the_newest_events(monkeypatch):
+    monkeypatch.setattr(event_views, "EVENTS_KEPT", 3)
+    events = LiveEvents(EventFormatter(["ankle"], ["shank"], 0.001), None)
+    events.add([(tick, Push(0, 1.0, 1)) for tick in range(10)], missed=5)
+    assert events.count == 11
+    assert [[view.tick for view in events.after(n)] for n in (0, 10, 11)] == [[7, 8, 9], [9], []]
+
+
+@pytest.mark.quick_cases(0)
+@pytest.mark.parametrize("seed", range(1, 7))
+def test_the_list_of_events_has_the_lines_of_the_log(seed):
+    source, printed = random_faults(seed), []
+    formatter = EventFormatter.from_scenario(source.scenario)
+    log, live = EventLog(formatter, printed.append, verbose=False), LiveEvents(formatter, None)
+    for second, record in enumerate(source.ticks):  # So slowly that no line is omitted.
+        log.show(record.tick, record.events, float(second))
+    live.add(events_of(source), missed=0)
+    for views in (live.after(0), RecordedRun("", read_back(source)).events()):
+        briefs = [view.brief for view in views if view.brief]
+        assert len(briefs) == len(printed) > 0
+        assert all(map(str.endswith, printed, briefs))
