@@ -220,7 +220,7 @@ def test_a_robot_without_a_leader_rejects_or_reports_the_event():
     with pytest.raises(EventError, match="there is no leader"):
         robot.do("cut", link="leader")
     robot.do("cut", link="leader", at_s=0.001, duration_s=0.1)
-    with pytest.raises(EventError, match="an event had no effect: there is no leader"):
+    with pytest.raises(EventError, match="an event had no effect: there is no single leader"):
         robot.step(200)
     assert not link_commands(robot.result().ticks)
 

@@ -175,7 +175,7 @@ def test_a_robot_without_a_leader_rejects_or_reports_the_event():
     with pytest.raises(EventError, match="there is no leader, because no board is enabled"):
         robot.unplug("leader")
     robot.do("unplug", joint="leader", at_s=0.001)
-    with pytest.raises(EventError, match="an event had no effect: there is no leader"):
+    with pytest.raises(EventError, match="an event had no effect: there is no single leader"):
         robot.step(10)
 
 
