@@ -5,7 +5,8 @@ another:
 
 1. A gap that begins when the leader's board leaves is caused by that outage. If the leader
    stopped driving in another way, no fault is named.
-2. A stretch within a successful election is a hand-over, unless the leader was isolated.
+2. A stretch within a successful election is a hand-over, unless the leader was isolated, or it is
+   an overlap near a fault that keeps votes away.
 3. A cut that no spare link can bridge precedes loss and delay. It is named if it covers the
    stretch or a whole election of it, and no other fault that can keep votes away is near.
 4. Otherwise, a fault of a link or a missing board is named if it is the only one nearby, and the
@@ -80,8 +81,11 @@ class LiveCauses:
         if not stretch.is_overlap and not states.issubset(DRIVING):
             outage = _outage_of(former, near, ticks.start)
             return StretchCause(Relation.LOST_LEADER, outage) if outage else UNKNOWN
-        is_isolated = not stretch.is_overlap and State.ISOLATED in states
-        if not is_isolated and self._is_hand_over(stretch, now):
+        if stretch.is_overlap:
+            is_disturbed = any(fault.kind is not FaultKind.LINK for fault in near)
+        else:
+            is_disturbed = State.ISOLATED in states
+        if not is_disturbed and self._is_hand_over(stretch, now):
             return StretchCause(Relation.HAND_OVER)
         fault = self._only_cut(ticks, near, now) or self._only_fault(ticks, near)
         return StretchCause(Relation.COINCIDENCE, fault)

@@ -53,16 +53,16 @@ def test_the_headline_figures_agree_with_the_summary():
     )
     assert warning["message"].startswith(f"{failed} of 20 ")
     assert latency == f"{summary['consensus']['latency_ms']['p50']:g} ms"
-    times = summary["consensus"]["time_to_leader_ms"]
-    assert leader == f"≥{times['p50']:,g} to ≥{times['max']:,g} ms"
+    share = 100 * (lossy.enabled[2:].sum(axis=1) == 1).mean()
+    assert share - 0.1 < float(leader.removesuffix(" %")) <= share
     largest = max(indices["overshoot_deg"] or 0.0 for indices in summary["indices"].values())
     assert overshoot == f"{largest:.2f}°"
 
 
 def test_a_median_does_not_hide_a_far_larger_maximum():
-    cut = 'event=[{at_s=0.25, do="cut", link="all", duration_s=0.3}]'
-    _, latency, _, leader, _ = values(run("paper", SHORT, cut))
-    assert (latency, leader) == ("2 ms", "2 to 302 ms")
+    cut = 'event=[{at_s=0.29, do="cut", link="all", duration_s=0.04}]'
+    _, latency, *_ = values(run("paper", SHORT, cut, "election.rounds=50"))
+    assert latency == "2 to 31 ms"
 
 
 def test_a_lost_leader_adds_the_time_to_fail_over():
@@ -84,7 +84,7 @@ def test_the_report_marks_lower_bounds_and_states_the_elections_covered():
     partitioned = reported(run("paper", SHORT, 'event=[{at_s=0.2, do="cut", link="all"}]'))
     rounds, latency, _, leader, _ = map(astuple, opening(partitioned, several=False).headlines)
     assert all("2 of 10 elections" in detail for detail in (rounds[2], latency[2]))
-    assert leader[1] == "≥300 ms"
+    assert leader[:2] == ("Leaders", "20 %")
     page, _ = compose([partitioned])
     tables = [
         block
