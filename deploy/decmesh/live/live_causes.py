@@ -81,12 +81,12 @@ class LiveCauses:
         if not stretch.is_overlap and not states.issubset(DRIVING):
             outage = _outage_of(former, near, ticks.start)
             return StretchCause(Relation.LOST_LEADER, outage) if outage else UNKNOWN
-        if stretch.is_overlap:
-            is_disturbed = any(fault.kind is not FaultKind.LINK for fault in near)
-        else:
-            is_disturbed = State.ISOLATED in states
+        is_blocked = any(fault.kind is not FaultKind.LINK for fault in near)
+        is_disturbed = is_blocked if stretch.is_overlap else State.ISOLATED in states
         if not is_disturbed and self._is_hand_over(stretch, now):
-            return StretchCause(Relation.HAND_OVER)
+            # An open gap may still outlast its election.
+            is_doubtful = is_blocked and ticks.stop >= now
+            return UNKNOWN if is_doubtful else StretchCause(Relation.HAND_OVER)
         fault = self._only_cut(ticks, near, now) or self._only_fault(ticks, near)
         return StretchCause(Relation.COINCIDENCE, fault)
 

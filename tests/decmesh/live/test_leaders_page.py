@@ -89,7 +89,10 @@ SAMPLED = """Promise.all([import("./leader_lanes.js"), import("./samples.js")]).
   const leading = [[], [[0, 100]]];
   lanes.update({ end_tick: 100, leading, absent: [[], []], several: [], none: [] }, 8, samples, 9);
   const longest = lanes.describe("none", lanes.longest("none", null));
-  window.sampled = [lanes.none.map((gap) => gap[3]), longest, b.continuedFaults([], 100, samples)];
+  const handOvers = lanes.none.map((gap) => gap[3]);
+  const cut = { ...sample(120, [], []), faults: new Map([["a cut", ["a cut", "cut"]]]) };
+  lanes.update({ end_tick: 100, leading, absent: [[], []], several: [], none: [] }, 8, [cut], 9);
+  window.sampled = [[...handOvers, lanes.none[0][3]], longest, b.continuedFaults([], 100, samples)];
 }); 0"""
 
 
@@ -99,7 +102,7 @@ def test_samples_name_a_lost_leader_before_the_spool_arrives(browser):
         browser.evaluate(SAMPLED)
         page.wait("window.sampled")
         assert browser.evaluate("window.sampled") == [
-            [True, False],
+            [True, False, False],
             "no leader for ≈ 31 ms at 0.18 s, caused by the loss of knee",
             [[180, 211, "knee: no board", "outage"]],
         ]

@@ -28,15 +28,17 @@ export class LeaderLanes {
     for (const name of ["leading", "absent"]) this[name] = this.joints.map((joint, board) => extend(lanes?.[name][board], (sample) => sample[name].includes(joint)));
     const marks = (kind, holds) => extend(lanes?.[kind], (sample) => sample.tick >= countedTick && holds(this.leadersOf(sample).length));
     this.several = marks("several", (count) => count > 1);
-    this.none = marks("none", (count) => !count).map((gap) => (this.isExact(gap) ? gap : this.sampledGap(gap, handOverTicks)));
+    this.none = marks("none", (count) => !count).map((gap) => (this.isExact(gap) ? gap : this.sampledGap(gap, samples, handOverTicks)));
   }
 
-  // Until the server knows a gap, the page tells only a lost leader from a hand-over.
-  sampledGap([first, end, cause = "", wasHandOver = true, fault = ""], handOverTicks) {
+  // Until the server knows a gap, the page tells only a lost leader from a hand-over. During a cut or an outage, it assumes none.
+  sampledGap([first, end, cause = "", wasHandOver = true, fault = ""], samples, handOverTicks) {
     const lost = this.joints.find((_, board) => this.absent[board].at(-1)?.[0] === first && this.ledLast(board, first));
     if (lost && !fault) return [first, end, `caused by the loss of ${lost}`, false, `${lost}: no board`];
     if (!wasHandOver) return [first, end, cause, false, fault];
-    return [first, end, "", end - first <= handOverTicks, ""];
+    const faults = samples.findLast(({ tick }) => tick < end)?.faults ?? [];
+    const isDisturbed = [...faults.values()].some(([, kind]) => kind !== "link");
+    return [first, end, "", !isDisturbed && end - first <= handOverTicks, ""];
   }
 
   ledLast(board, tick) {
