@@ -52,18 +52,17 @@ def _timed_faults(actions: Actions, unplugs: Collection[TimedUnplug]) -> Iterato
     started: dict[Hashable, int] = {}
     for index, (tick, action) in enumerate(actions):
         key: Hashable = None
-        match action:
-            case FaultStart(pairs=pairs, number=number):
-                started[number, pairs] = index
-            case FaultEnd(pairs=pairs, number=number):
-                key = number, pairs
-            case Unplug(board=board) if (tick, board) in end_ticks:
-                started[end_ticks[tick, board], Plug(board)] = index
-            case Plug():
-                key = tick, action
-            case LeaderCommand() if action.is_end:
-                key = action
-            case LeaderCommand() if action.number:
-                started[action.end] = index
+        if isinstance(action, FaultStart):
+            started[action.number, action.pairs] = index
+        elif isinstance(action, FaultEnd):
+            key = action.number, action.pairs
+        elif isinstance(action, Unplug) and (tick, action.board) in end_ticks:
+            started[end_ticks[tick, action.board], Plug(action.board)] = index
+        elif isinstance(action, Plug):
+            key = tick, action
+        elif isinstance(action, LeaderCommand) and action.is_end:
+            key = action
+        elif isinstance(action, LeaderCommand) and action.number:
+            started[action.end] = index
         if key in started:
             yield started.pop(key), index

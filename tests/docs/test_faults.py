@@ -25,4 +25,4 @@ def test_documented_module_attaches_to_the_documented_socket(tmp_path: Path) -> 
     wait = "until decmesh status --wait; do sleep 0.2; done\n"
     steps = [INSTALLATION, *(block for block in BLOCKS if block.file)]
     steps.append(Block("bash", f"{start}{wait}{commands}decmesh stop\nwait\ncat run.log\n", None))
-    assert re.search(r"neck: admitted", run_in_clone(steps, tmp_path)[-1])
+    assert re.search(r"neck has module", run_in_clone(steps, tmp_path)[-1])
