@@ -32,6 +32,17 @@ def events_of(source):
     return [(record.tick, event) for record in source.ticks for event in record.events]
 
 
+@pytest.mark.parametrize(("first_delay_ms", "first_tick"), [(2, 0), (0, 10)])
+def test_a_trace_is_a_fault_from_its_first_delay(first_delay_ms, first_tick):
+    trace = f"link.trace=[[0, {first_delay_ms}, 0], [0.01, 1, 0]]"
+    source = native_spool("paper", "run.duration_s=0.03", trace)
+    live = LiveFaults(source.scenario)
+    live.add(events_of(source))
+    assert [(fault.first_tick, fault.end_tick > 30) for fault in live.since(0)] == [
+        (first_tick, True)
+    ]
+
+
 def test_a_running_robot_lists_the_faults_and_outages_of_its_recording():
     source = traced(50)
     live = LiveFaults(source.scenario)
