@@ -247,3 +247,11 @@ def test_the_plant_resolves_a_control_request():
     assert {link["until_tick"] - link["tick"] for link in timed["links"]} == {300}
     assert "several boards are enabled" in reply_at(450, cut)["refused"]
     assert reply_at(450, heal)["joint"] == joint
+
+
+def test_a_plug_after_the_end_stays_outside_the_named_events():
+    unplug = {"at_s": 0.5, "do": "unplug", "joint": "hip", "duration_s": 0.3}
+    run = run_of([CUT, unplug])
+    named = named_events(run.scenario, run.events).scenario
+    assert max(event.tick for event in named.events) == 500
+    assert [event.tick for event in named.rig.late_plugs] == [800]

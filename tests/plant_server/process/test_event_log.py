@@ -6,6 +6,7 @@ import pytest
 
 from decmesh.scenario.load import load
 from plant_server.process.event_log import BURST_LINES, LINES_PER_S, EventLog
+from protocol.robot.body_changes import Refit, segment_values
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import (
     Admission,
@@ -19,6 +20,7 @@ from protocol.robot.events import (
     StaleTorque,
     Unplug,
 )
+from protocol.robot.modules import PLACEHOLDER
 
 
 def started_log(*settings):
@@ -119,3 +121,12 @@ def test_an_announcement_replaces_only_its_own_line():
     log.show(100, [Departure(board, "died") for board in range(3)], 100.0)
     log.show(200, [Admission(board, 2) for board in range(3)], 100.0)
     assert lines == ["knee died", "hip died", "ankle is back", "knee is back", "hip is back"]
+
+
+@pytest.mark.parametrize("has_board", [True, False])
+def test_the_removal_of_a_module_is_one_line(has_board):
+    log, lines = short_log("add-module")
+    detached = Refit(3, *segment_values(PLACEHOLDER), 0.0)
+    log.show(100, [*[Departure(3, "unplugged")] * has_board, detached], 100.0)
+    (line,) = lines
+    assert ("unplugged" if has_board else "module detached") in line

@@ -7,16 +7,32 @@ from random import Random
 
 import pytest
 
-from decmesh.studies.consensus import rule_board
+from decmesh.studies.consensus import rule_board, rule_network
 from decmesh.studies.consensus.journal import EPOCH_BATCHES
 from decmesh.studies.consensus.leader_outages import OUTAGE_PERIODS_MAX, LeaderOutages
 from decmesh.studies.consensus.network import EpochBatch, run_batch
 from decmesh.studies.consensus.timed_case import TimedCase
 from decmesh.work_count import TickMeter
+from module_agent.firmware.election.elector import urgency
+from protocol.robot.clocks import ClockSpec
+from tests.decmesh.studies.consensus.exact.searches import written_rule
 from tests.decmesh.studies.consensus.robot_oracle import both_figures
 from tests.decmesh.studies.consensus.timed_cases import RAFT, timed_case, timed_row
 
 PROTOCOLS = "max-consensus", "quorum", "event-triggered", RAFT
+LOWEST_BOARD = """
+from decmesh import Candidate, Vote
+
+class Rule:
+    def __init__(self, config):
+        self.board = config.index
+
+    def vote(self, now):
+        if now.number == 0:
+            self.best = Candidate(1.0 / (1 + self.board), self.board)
+        self.best = max([self.best, *now.heard])
+        return Vote(self.best, self.best.board == self.board, estimate=self.best.board)
+"""
 SEEDS = int(os.environ.get("DECMESH_ORACLE_SEEDS", "2"))
 
 
@@ -34,6 +50,44 @@ def assert_equals_the_robot(case):
 def test_a_small_ring_equals_the_robot(protocol, timer):
     case = timed_case(protocol=protocol, timer=timer, loss=0.2, delay=1, rounds=16, epochs=8)
     assert assert_equals_the_robot(case).failover_ticks
+
+
+def test_a_board_that_has_not_begun_an_election_is_its_member():
+    assert_equals_the_robot(timed_case("line", loss=0.2, rounds=8, epochs=8, seed=2))
+
+
+def test_a_rule_with_estimates_agrees_once_they_settle(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    rule = written_rule(tmp_path, LOWEST_BOARD)
+    row = timed_row("line", protocol=rule, epochs=3, failover=False)
+    assert (row.has_estimates, row.failed, row.agreed_epochs) == (True, 0, 3)
+    assert 1 <= row.election_rounds.max <= 2
+
+
+def stalled_network(case, board, ticks, monkeypatch):
+    """Return a network in which a board's loop stalls for some ticks."""
+    clocks = [ClockSpec(overrun_ticks=tuple(ticks) if n == board else ()) for n in range(3)]
+    monkeypatch.setattr(rule_network, "clocks_of", lambda _case: clocks)
+    return rule_network.RuleNetwork(case)
+
+
+@pytest.mark.parametrize("board", range(3))
+def test_the_lease_of_a_stalled_leader_ends(board, monkeypatch):
+    network = stalled_network(timed_case(protocol="quorum"), board, range(17, 90), monkeypatch)
+    for _ in range(90):
+        network.step()
+        assert sum(network.enabled) <= 1
+    assert not network.enabled[board]
+
+
+def test_a_stalled_board_on_a_ring_forwards_the_best_vote(monkeypatch):
+    case = timed_case()
+    best = max(range(3), key=lambda board: urgency(case.seed, board, 0))
+    network = stalled_network(case, stalled := (best + 1) % 3, range(1, 4), monkeypatch)
+    for _ in range(3):
+        network.step()
+    assert network.votes[stalled].best.board == stalled
+    assert network._boards[stalled].sent.best.board == best
 
 
 @pytest.mark.slow
