@@ -31,7 +31,7 @@ class Watchdog:
 
     Both callbacks run on the watchdog's thread. `on_stuck` receives the watched thread's location,
     once each time that it gets stuck. `on_quiet` is called after each check that sees no progress,
-    and repeatedly until the next check while it returns True.
+    and repeatedly until the next check while it returns True or the thread is stuck.
     """
 
     def __init__(
@@ -71,7 +71,8 @@ class Watchdog:
             if idle_checks == CHECKS:
                 self.on_stuck(call_counter.awaited or self._location())
             quiet_calls = 0
-            while idle_checks and quiet_calls < QUIET_CALLS_MAX and self.on_quiet():
+            is_stuck = idle_checks >= CHECKS
+            while idle_checks and quiet_calls < QUIET_CALLS_MAX and (self.on_quiet() or is_stuck):
                 quiet_calls += 1
                 self._stopped.wait(self.timeout_s / CHECKS / QUIET_CALLS_MAX)
 
