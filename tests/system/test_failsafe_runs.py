@@ -80,7 +80,7 @@ def test_the_quorum_never_enables_two_boards():
 @pytest.mark.processes
 @pytest.mark.parametrize("variant", ["free foot", "bus", "custom controller"])
 def test_processes_give_the_hashes_of_the_in_process_run(variant, tmp_path):
-    output = run_command(tmp_path / "run", *VARIANTS[variant])
+    output = run_command(tmp_path / "run", *VARIANTS[variant], options=["--verbose"])
     summary = json.loads((tmp_path / "run" / "summary.json").read_text())
     expected = read_back(recorded(*VARIANTS[variant]))
     assert summary["state_sha256"] == expected.trajectory.state_sha256

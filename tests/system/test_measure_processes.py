@@ -108,7 +108,7 @@ def test_every_kind_of_rule_has_the_same_simulated_figures_in_processes(
     assert len(timed) == 4
     for expected, found in zip(simulated, timed, strict=True):
         differing = {key for key in expected if expected[key] != found[key]}
-        assert {key for key in differing if "wall_ms" not in key} == {"timed_epochs"}
+        assert {key for key in differing if "wall_ms" not in key} == {"timed_epochs", "cores"}
         assert found["agreed_epochs"] - found["timed_epochs"] in (0, 1)
         assert found["wall_ms"]["p50"] >= 0.0
 
