@@ -31,7 +31,7 @@ export class LeaderLanes {
     this.none = marks("none", (count) => !count).map((gap) => (this.isExact(gap) ? gap : this.sampledGap(gap, samples, handOverTicks)));
   }
 
-  // Until the server knows a gap, the page tells only a lost leader from a hand-over. During a cut or an outage, it assumes none.
+  // Until the server knows a gap, the page only distinguishes a lost leader from a hand-over. During a cut or an outage, it assumes none.
   sampledGap([first, end, cause = "", wasHandOver = true, fault = ""], samples, handOverTicks) {
     const lost = this.joints.find((_, board) => this.absent[board].at(-1)?.[0] === first && this.ledLast(board, first));
     if (lost && !fault) return [first, end, `caused by the loss of ${lost}`, false, `${lost}: no board`];

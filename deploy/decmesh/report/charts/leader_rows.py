@@ -28,7 +28,7 @@ LABEL_SIZE, LABELS_MAX = 5.5, 12
 
 
 class LeaderMarks(NamedTuple):
-    """The stretches of a planar run or a leg, at most as many as can be told apart."""
+    """The stretches of a planar run or a leg, at most as many as can be distinguished."""
 
     counted: range = range(0)
     overlaps: Sequence[Stretch] = ()
