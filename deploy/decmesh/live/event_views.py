@@ -11,7 +11,7 @@ from decmesh.live.view import EVENT, PROBLEM, EventView
 from decmesh.recording.source import INVALID
 from plant_server.process.changes import Changes
 from protocol.robot.event_text import EventFormatter, ProblemEvent
-from protocol.robot.events import Admission, Event
+from protocol.robot.events import Event, is_initial_admission
 from protocol.robot.link_traces import LinkTraces, has_trace_keys
 
 EVENTS_KEPT = 1000
@@ -23,7 +23,7 @@ class EventViews:
 
     def __init__(self, formatter: EventFormatter, traces: LinkTraces | None) -> None:
         self.traces = traces
-        """Their steps are omitted, as are the admissions before tick 0."""
+        """Their steps are omitted, as are the initial admissions."""
         self._formatter, self._changes = formatter, Changes(formatter)
 
     def of(self, events: Iterable[tuple[int, Event]]) -> Iterator[EventView]:
@@ -38,7 +38,7 @@ class EventViews:
 
     def _is_listed(self, tick: int, event: Event) -> bool:
         is_step = self.traces is not None and self.traces.is_step(tick, event)
-        return not is_step and not (tick < 0 and isinstance(event, Admission))
+        return not is_step and not is_initial_admission(tick, event)
 
 
 class LiveEvents:

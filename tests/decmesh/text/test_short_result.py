@@ -34,6 +34,16 @@ def test_a_healthy_run_prints_each_constant_once():
     ]
 
 
+def test_a_single_board_without_a_warm_up_is_no_hot_plug():
+    settings = "run.duration_s=0.1", "event=[]"
+    assert lines("dec-pendulum", *settings)[1:] == [
+        "Consensus elections are disabled; all joints move at once"
+    ]
+    replug = 'event=[{at_s=0.02, do="unplug", joint="ankle", duration_s=0.01}]'
+    replugged = RunAnalysis(recordings.run("dec-pendulum", settings[0], replug))
+    assert [plug.tick for plug in replugged.plugs] == [30]
+
+
 @pytest.mark.slow
 def test_the_tour_shows_its_failed_elections_its_leaders_and_each_fault_once():
     assert lines("tour", width=80)[1:] == [

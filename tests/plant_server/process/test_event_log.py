@@ -36,6 +36,12 @@ def test_initial_faults_are_printed_but_not_the_initial_boards():
     assert lines == ["    0.000 s  all links, from the start: loss 20 %"]
 
 
+def test_a_board_without_a_warm_up_is_initial_but_a_module_in_that_tick_is_not():
+    log, lines = started_log()
+    log.show(0, [Admission(0, 1), Admission(2, 1)], 100.0)
+    assert lines == ["    0.000 s  hip: admitted, incarnation 1"]
+
+
 def test_a_command_is_not_repeated_when_its_tick_closes():
     log, lines = started_log()
     log.show(1500, [Unplug(2)], 100.0)

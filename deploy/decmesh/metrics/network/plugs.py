@@ -17,7 +17,15 @@ from decmesh.recording.epochs import Epochs
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import BLOCK_ROWS, take
 from protocol.robot.body_changes import Refit
-from protocol.robot.events import Admission, AnyDeparture, Event, PartCommand, Plug, Unplug
+from protocol.robot.events import (
+    Admission,
+    AnyDeparture,
+    Event,
+    PartCommand,
+    Plug,
+    Unplug,
+    is_initial_admission,
+)
 from protocol.robot.modules import Attach, ModuleRejection, decode_module
 from protocol.robot.states import DRIVING
 
@@ -160,7 +168,8 @@ def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
                 waiting[event.board] = plug_at(tick, event.board)
         elif isinstance(event, Admission):
             plug = waiting.pop(event.board, plug_at(tick, event.board))
-            present[event.board] = plug, tick
+            if event.board in run.scenario.sockets or not is_initial_admission(tick, event):
+                present[event.board] = plug, tick
         elif isinstance(event, AnyDeparture) and event.board in present:
             plug, since = present.pop(event.board)
             yield event.board, plug, range(since, tick)
