@@ -168,8 +168,7 @@ def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
                 waiting[event.board] = plug_at(tick, event.board)
         elif isinstance(event, Admission):
             plug = waiting.pop(event.board, plug_at(tick, event.board))
-            if event.board in run.scenario.sockets or not is_initial_admission(tick, event):
-                present[event.board] = plug, tick
+            present[event.board] = plug, tick
         elif isinstance(event, AnyDeparture) and event.board in present:
             plug, since = present.pop(event.board)
             yield event.board, plug, range(since, tick)
@@ -178,7 +177,7 @@ def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
 
 
 def _plug_events(run: Trajectory) -> Iterator[tuple[int, Event]]:
-    """Yield the events, except plugs of occupied joints.
+    """Yield the events, except plugs of occupied joints and the initial boards.
 
     In realtime, a plug can follow an unplug before the previous board has departed.
     """
@@ -188,6 +187,8 @@ def _plug_events(run: Trajectory) -> Iterator[tuple[int, Event]]:
             continue
         if isinstance(event, Admission):
             occupied.add(event.board)
+            if is_initial_admission(tick, event) and event.board not in run.scenario.sockets:
+                continue
         elif isinstance(event, Unplug | AnyDeparture):
             occupied.discard(event.board)
         if not (isinstance(event, Plug) and event.board in occupied):
