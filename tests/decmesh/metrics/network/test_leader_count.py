@@ -14,6 +14,7 @@ from decmesh.recording import trajectory
 from decmesh.recording.epochs import epochs
 from decmesh.scenario.load import load
 from protocol.robot.states import DRIVING
+from tests import commands
 
 
 def overlap(**settings):
@@ -109,6 +110,34 @@ def test_a_later_stage_counts_only_if_it_ends_without_a_leader():
 
     assert later_values(9)["leaderless_ms"] > 4000
     assert "leaderless_ms" not in later_values(4.2)
+
+
+@pytest.mark.slow
+def test_a_limit_on_the_overlap_covers_a_later_stage_that_ends_with_several_leaders(tmp_path):
+    (tmp_path / "robot.toml").write_text(
+        'extends = "paper"\nrequire = ["overlap_ms <= 5000"]\nrun.duration_s = 1\n'
+        'event = [{at_s = 0.99, do = "cut", link = "knee-hip", one_way = true}]\n'
+    )
+    process = commands.decmesh("test", "robot.toml", cwd=tmp_path)
+    assert process.returncode == 24
+    assert "overlap_ms <= 5000 is violated" in process.stdout
+
+
+def test_a_limit_that_is_met_gives_the_larger_value_of_the_follow_up():
+    lost = {"run.duration_s": 2, "event": [{"at_s": 1.95, "do": "unplug", "joint": "hip"}]}
+    quorum = {"election.protocol": "quorum", "unattended.how": "braked"}
+    result = decmesh.run("paper", set=lost | quorum | {"require": ["leaderless_ms <= 100"]})
+    (requirement,) = result.summary["requirements"]
+    assert (requirement["status"], requirement["value"]) == ("pass", 50.0)
+    assert requirement["message"].endswith(" 58")
+
+
+@pytest.mark.parametrize("is_enabled", [False, True])
+def test_an_undefined_gap_blames_no_firmware_of_a_robot_without_any(is_enabled):
+    settings = {"run.duration_s": 0.002, "election.enabled": is_enabled}
+    result = decmesh.run("paper", set=settings | {"require": ["leaderless_ms <= 50"]})
+    (message,) = (each["message"] for each in result.summary["requirements"])
+    assert ("election.enabled" in message, "firmware" in message) == (not is_enabled, False)
 
 
 @pytest.mark.slow
