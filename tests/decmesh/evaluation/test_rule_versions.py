@@ -93,6 +93,14 @@ def test_an_earlier_failover_is_repeated_if_a_board_was_isolated(joint, is_kept)
     assert is_reused(SCENARIO_RUNS, task, SCENARIO_RUNS.task(task) | {RULES: 17}) == is_kept
 
 
+@pytest.mark.parametrize(("limit", "is_kept"), [("overlap_ms == 0", False), ("fell == 0", True)])
+def test_an_earlier_limit_on_overlaps_is_repeated_if_a_link_stays_cut(limit, is_kept):
+    cut = 'event=[{at_s=0.05, do="cut", link="knee-hip"}]'
+    scenario = load("paper", ["run.duration_s=0.1", cut, f"require=['{limit}']"])
+    task = StudyTask(0, scenario, further=False)
+    assert is_reused(SCENARIO_RUNS, task, SCENARIO_RUNS.task(task) | {RULES: 20}) == is_kept
+
+
 def test_a_row_without_failed_elections_is_repeated_only_if_they_are_requested():
     task = StudyTask(0, load("paper", ["run.duration_s=0.1"]), further=False)
     entry = SCENARIO_RUNS.task(task) | {RULES: 17}
