@@ -255,3 +255,11 @@ def test_a_plug_after_the_end_stays_outside_the_named_events():
     named = named_events(run.scenario, run.events).scenario
     assert max(event.tick for event in named.events) == 500
     assert [event.tick for event in named.rig.late_plugs] == [800]
+
+
+def test_a_plug_that_the_cut_postpones_beyond_the_end_stays_outside_too():
+    unplug = {"at_s": 0.25, "do": "unplug", "joint": "ankle", "duration_s": 0.349}
+    run = run_of([CUT, unplug])
+    named = named_events(run.scenario, run.events).scenario
+    assert max(event.tick for event in named.events) == 400
+    assert [event.tick for event in named.rig.late_plugs] == [600]

@@ -77,7 +77,8 @@ def test_the_present_leaders_need_no_spool(robot, enabled, state, text):
         replace(board, enabled=board.joint in enabled, state=state, election=election)
         for board in robot.boards
     ]
-    assert f"Now {text}" in shown(replace(robot, tick=5, boards=boards))
+    for tick in (-1, 0, 5):  # No board leads during the warm-up.
+        assert (f"Now {text}" in shown(replace(robot, tick=tick, boards=boards))) == (tick >= 0)
 
 
 def test_only_verbose_has_the_counters_that_any_loss_raises(robot):

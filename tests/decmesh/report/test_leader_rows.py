@@ -3,11 +3,12 @@
 from functools import cache
 
 import pytest
+from matplotlib.figure import Figure
 
 from decmesh.live.recorded_leaders import RecordedLeaders
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.event_timeline import SpanKind
-from decmesh.report.charts.leader_rows import leader_marks
+from decmesh.report.charts.leader_rows import _label_lengths, leader_marks
 from decmesh.report.charts.strips import Strips, limits, strips
 from decmesh.report.charts.timeline import SPAN_STYLES
 from tests.decmesh.recordings import read_back
@@ -52,6 +53,14 @@ def test_lengths_are_labelled_and_a_briefly_absent_link_is_hatched():
     hatched = [path for bars in loss.collections if bars.get_hatch() for path in bars.get_paths()]
     spans_s = [tuple(path.get_extents().intervalx) for path in hatched]
     assert spans_s == [pytest.approx((0.125, 0.155), abs=0.002)] * 2
+
+
+def test_a_length_stands_inside_a_long_bar_and_after_a_short_one():
+    axes = Figure().add_subplot(xlim=(0, 10))
+    _label_lengths(axes, [(1.0, 3.0), (6.0, 0.1)], ["3 s", "0.1 s"], 0.0, 1.0, is_dark=False)
+    inside_s, after_s = (text.get_position()[0] for text in axes.texts)
+    assert 1.0 < inside_s < 1.5
+    assert 6.1 < after_s < 6.6
 
 
 def test_a_degraded_board_is_hatched_and_not_green():

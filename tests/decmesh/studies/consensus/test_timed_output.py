@@ -11,6 +11,7 @@ from decmesh.cli.table_layout import natural_width
 from decmesh.plots.figures import STYLE
 from decmesh.studies.consensus.case import Epoch, Leadership
 from decmesh.studies.consensus.comparison_figure import comparison_drawing
+from decmesh.studies.consensus.leader_figure import leader_captions
 from decmesh.studies.consensus.loss_lists import parse_losses
 from decmesh.studies.consensus.network import BatchResult
 from decmesh.studies.consensus.round_trip_advice import round_trip_advice
@@ -178,3 +179,15 @@ def test_the_figure_shows_failovers_and_marks_those_that_never_ended(graphs):
     assert [text.get_text() for text in panels["Fail-over"].texts] == [">108"]
     assert [*panels["Longest overlap"].lines[0].get_ydata()] == [2, 2]
     assert re.search(r"Lost leaders per point: 3\b", figure.texts[0].get_text())
+
+
+def test_the_captions_name_what_any_point_lacks():
+    def captions(*results):
+        return " ".join(leader_captions(results, lambda row: row.protocol))
+
+    ended, endless = row_of([3]), row_of([None])
+    untimed = row_of([], timer="plant", failover=False)
+    assert "not measured" in captions(ended, untimed)
+    assert "not measured" not in captions(ended, endless)
+    assert "had not ended" in captions(ended, endless)
+    assert "had not ended" not in captions(ended, untimed)
