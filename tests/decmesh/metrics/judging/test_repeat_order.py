@@ -22,9 +22,8 @@ import json, sys
 for line in sys.stdin:
     message, reply = json.loads(line), {}
     if message["type"] == "start":
-        params = message["params"]
-        log = open(params["log"], "w", buffering=params["buffering"])
-        with open(params["starts"], "a") as starts:
+        log = open(LOG, "w", buffering=BUFFERING)
+        with open(STARTS, "a") as starts:
             print("start", file=starts)
     else:
         load, error_rad = message["supported"], message["error_rad"]
@@ -52,9 +51,10 @@ UNPLUG = "event=[{at_s=0.29, do='unplug', joint='knee'}]"
 
 
 def program(log: str = "hip.log", buffering: int = 1, joint: str = "hip") -> str:
-    Path("agent.py").write_text(PROGRAM)
-    params = f'log = "{log}", starts = "{Path.cwd()}/starts", buffering = {buffering}'
-    params += ', command = "{python} agent.py"'
+    # A temporary path can be too long for a parameter.
+    constants = log, str(Path("starts").absolute()), buffering
+    Path("agent.py").write_text(f"LOG, STARTS, BUFFERING = {constants!r}{PROGRAM}")
+    params = 'command = "{python} agent.py"'
     return f'board.{joint} = {{ controller = "program:Program", params = {{ {params} }} }}'
 
 
