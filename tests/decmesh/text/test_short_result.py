@@ -85,7 +85,11 @@ def test_a_quorum_counts_the_elections_that_a_majority_won():
     ("duration_s", "clause", "text"),
     [
         (1.2, "next leader in 92 ms", "92 ms to replace a lost leader"),
-        (1.05, "the run ended without a single leader", "≥40 ms: the run ended before a lost"),
+        (
+            1.05,
+            "the run ended without a single leader",
+            "≥40 ms: the run ended before a lost leader was",
+        ),
     ],
 )
 def test_a_lost_leader_shows_the_time_to_fail_over(duration_s, clause, text):
