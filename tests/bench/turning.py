@@ -8,6 +8,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
+from protocol.wire.wiring import RUNTIME_THREADS
 from tests.bench.decmesh_job import lockstep
 from tests.bench.registry import Contender, Figures, Group, Settings
 from tests.bench.systems import ZENOH_TUNED, run_job
@@ -33,6 +34,7 @@ TRANSPORT: dict[str, dict[str, Any]] = {
     "Zenoh's own runtime threads": {"runtime": "()"},
     "one runtime, one thread": {"runtime": ONE_RUNTIME.format(1)},
     "one runtime, two threads": {"runtime": ONE_RUNTIME.format(2)},
+    "two threads, and one that sends to tools": {"runtime": RUNTIME_THREADS},
     "one runtime, two threads, unixsock-stream": {
         "runtime": ONE_RUNTIME.format(2),
         "link": "unixsock-stream",

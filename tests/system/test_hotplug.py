@@ -30,6 +30,7 @@ from protocol.robot.states import State
 from protocol.wire.control_requests import RESUME, PaceOrder
 from protocol.wire.wiring import rig_of
 from tests.commands import decmesh
+from tests.decmesh.emulation import needs_linux
 from tests.recorded import read_run
 from tests.system.rig import (
     CRAWL,
@@ -268,6 +269,28 @@ def test_constant_status_queries_do_not_postpone_an_eviction(make_rig: Callable[
         eventually(evicted)
     assert "knee" in waits
     assert "waits for knee" in output_of(plant)
+
+
+@needs_linux("the supervision of connections")
+def test_a_stopped_and_evicted_board_does_not_block_its_neighbour(
+    make_rig: Callable[..., Rig],
+) -> None:
+    """The knee's frames of 40,000 ticks exceed the kernel's buffers of a connection."""
+    rig = make_rig("run.duration_s=600", "unattended.how=braked")
+    plant = rig.plant("--progress", "--patience", "3s")
+    boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
+    eventually(lambda: has_started(plant))
+    with ControlClient(rig_of(rig.scenario)) as client:
+        boards["hip"].send_signal(signal.SIGSTOP)
+        first = client.status().tick
+        for ticks in range(4000, 40_001, 4000):
+            eventually(lambda last=first + ticks: client.status().tick > last)
+        assert [board.incarnation for board in client.status().boards] == [1, 1, 0]
+        boards["hip"].send_signal(signal.SIGCONT)
+        eventually(lambda: client.status().boards[2].state == "running")
+        returned = client.status().tick
+        eventually(lambda: client.status().tick > returned + 500)
+        assert [board.incarnation for board in client.status().boards] == [1, 1, 2]
 
 
 @pytest.mark.interpreters

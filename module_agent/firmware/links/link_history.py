@@ -31,6 +31,11 @@ class LinkHistory:
         self.arrivals: deque[tuple[int | None, bytes]] = deque(maxlen=FRAMES_MAX)
         """Each payload, after the board's next tick at that time; None before its first tick."""
 
+    def has_frame_since(self, kind: type[LinkFrame | UserFrames], tick: int) -> bool:
+        """Return whether a frame of `tick` or a later one has arrived."""
+        ticks = (_sent_tick(kind, payload) for _, payload in reversed(self.arrivals))
+        return any(sent is not None and sent >= tick for sent in ticks)
+
     def rejection(
         self, kind: type[LinkFrame | UserFrames], *, run_id: int, boards: int, tick: int
     ) -> Rejection | None:

@@ -223,7 +223,7 @@ def _rejected_table(runs: Sequence[ReportedRun]) -> list[PageTable]:
         return []
     reading = (
         "Rejected frames that no injected fault explains, by reason. They indicate an unknown "
-        "sender or a real network problem."
+        "sender, a real network problem, or retransmissions after a plug beside a Zenoh subscriber."
     )
     header = ["board", "rejected"]
     return [run_table(runs, "Unexpected rejected frames", reading, header, rows, last_is_text=True)]

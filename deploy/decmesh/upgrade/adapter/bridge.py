@@ -3,9 +3,13 @@
 The bridge is plant and neighbours to the board, and an ordinary board to the robot. It joins the
 robot only once the board requests enrolment, so no neighbour sends before the board can receive.
 Zenoh callbacks only enqueue; one thread translates, in order of arrival.
+
+The bridge enrols as an external program, so that a neighbour's stall makes the plant repeat no
+observation: the board might compute that tick twice. The bridge retransmits in its place.
 """
 
 import sys
+import time
 from collections.abc import Callable
 from contextlib import ExitStack
 from functools import partial
@@ -18,6 +22,7 @@ from decmesh.upgrade import wire1
 from decmesh.upgrade.adapter import translation
 from decmesh.upgrade.adapter.translation import BoardTranslation, old_key
 from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.stalls import RetransmissionTimer
 from module_agent.process.network import END, MATCHING, PLANT, REPLY, BoardNetwork, is_up, publisher
 from protocol.process.receive_queue import ReceiveQueue
 from protocol.process.stop_signals import restarted_when_stuck
@@ -47,6 +52,8 @@ class Bridge:
         self._request: EnrolmentRequest | None = None
         self._query: zenoh.Query | None = None
         self._plant_token = ExitStack()
+        self._sent_s = 0.0
+        self._retransmission = RetransmissionTimer()
         self._reported: set[Reason] = set()
         self._handlers: dict[int, Callable[[Any], None]] = {
             END: self._on_end,
@@ -64,6 +71,7 @@ class Bridge:
 
     def step(self) -> None:
         """Relay one event, waiting at most `POLL_S` for it."""
+        self._retransmit_if_overdue()
         try:
             kind, content = self.events.get(POLL_S)
             (self._handlers[kind] if isinstance(kind, int) else kind)(content)
@@ -137,7 +145,7 @@ class Bridge:
             with restarted_when_stuck():
                 session = self._connection.enter_context(zenoh.open(self._robot))
                 self._network = BoardNetwork(
-                    session, self, self._config, rig=self._rig, boot=request.boot
+                    session, self, self._config, rig=self._rig, boot=request.boot, is_built_in=False
                 )
         self._enrol()
 
@@ -159,11 +167,19 @@ class Bridge:
     def _on_matching(self, _status: object) -> None:
         """Report a changed link and retransmit, since the board cannot see the change."""
         self._enrol()
+        self._retransmit_links()
         if self._translation.recent:
-            *earlier, last = self._translation.recent
-            for actuation in earlier:
-                self._joined.send_to_neighbours(actuation.links)
-            self._joined.send(last)
+            self._joined.send_to_plant(self._translation.recent[-1])
+
+    def _retransmit_if_overdue(self) -> None:
+        """Retransmit while a neighbour is behind in lockstep, because it may lack a frame."""
+        is_due = self._retransmission.is_due(self._sent_s, time.monotonic())
+        if is_due and self._config.cadence is None and self._translation.is_neighbour_behind():
+            self._retransmit_links()
+
+    def _retransmit_links(self) -> None:
+        for actuation in self._translation.recent:
+            self._joined.send_to_neighbours(actuation.links)
 
     def _on_plant(self, token: zenoh.Sample) -> None:
         if token.kind == zenoh.SampleKind.DELETE:
@@ -177,6 +193,7 @@ class Bridge:
 
     def _on_torque(self, payload: bytes) -> None:
         self._joined.send(self._translation.complete_tick(payload))
+        self._sent_s = time.monotonic()
 
     def _on_stall(self, payload: bytes) -> None:
         self._joined.report_stall(wire1.upgrade_version(StallReport, payload))

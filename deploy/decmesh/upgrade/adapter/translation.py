@@ -108,6 +108,15 @@ class BoardTranslation:
             self.recent.append(actuation)
         return actuation
 
+    def is_neighbour_behind(self) -> bool:
+        """Return whether a neighbour's frame of the board's last tick is missing."""
+        if not self.recent:
+            return False
+        tick = decode(TorqueFrame, self.recent[-1].torque).tick
+        return any(
+            not frames or decode(LinkFrame, frames[-1]).tick < tick for frames in self._received
+        )
+
     def timing(self, payload: bytes) -> list[bytes]:
         """Convert a timing frame into two halves, because current entries are longer."""
         frame = wire1.upgrade_timing(payload, len(self._links))
