@@ -9,6 +9,7 @@ import hashlib
 import json
 import sys
 import time
+from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import asdict
@@ -122,7 +123,9 @@ class ElectorRuntime:
                 for link in self._links
             ),
         ]
-        self._frames: tuple[bytes, ...] = ()
+        self._sent: deque[tuple[bytes, ...]] = deque(maxlen=2)
+        """The frames of the last two ticks. A board can be one tick ahead of a neighbour that
+        lacks its frame, so the newest one is not enough to retransmit."""
 
     def run(self) -> None:
         """Run all epochs."""
@@ -135,7 +138,11 @@ class ElectorRuntime:
         )  # A neighbour's last frame shows that it needs no more.
 
     def _wait_for_links(self) -> None:
-        """Wait until every link has a subscriber at its other end."""
+        """Wait until every link has a subscriber.
+
+        That can be a tool instead of the neighbour, which then gets the first frame only as a
+        retransmission.
+        """
         while not all(map(is_up, self._links)):
             with suppress(Empty):
                 self._matching.get(timeout=RETRANSMIT_AFTER_S)
@@ -152,17 +159,18 @@ class ElectorRuntime:
             now_s = time.monotonic()
             if now_s - sent_s >= RETRANSMIT_AFTER_S:  # Even if other frames have arrived.
                 sent_s = now_s
-                self._send()
+                for frames in self._sent:
+                    self._send(frames)
             if not forever and now_s - begun_s > LINGER_S:
                 return
 
     def _tick(self) -> None:
-        self._frames = self.elector.tick()
-        self._send()
+        self._sent.append(self.elector.tick())
+        self._send(self._sent[-1])
         self._report(time.monotonic_ns())
 
-    def _send(self) -> None:
-        for link, payload in zip(self._links, self._frames, strict=False):
+    def _send(self, frames: tuple[bytes, ...]) -> None:
+        for link, payload in zip(self._links, frames, strict=True):
             link.put(payload)
 
 
