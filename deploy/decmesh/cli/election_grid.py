@@ -10,6 +10,7 @@ from functools import partial
 from rich.table import Table
 from rich.text import Text
 
+from decmesh.live.latest_totals import LatestTotals
 from decmesh.live.live_timeline import ElectionTotals
 from decmesh.text.consensus_rows import (
     Rows,
@@ -32,19 +33,28 @@ _RUNNING = {state.name.lower() for state in DRIVING}
 
 
 def election_grid(
-    status: RobotStatus, legs: Sequence[ElectionTotals] | str, *, verbose: bool, compact: bool
+    status: RobotStatus,
+    legs: Sequence[ElectionTotals] | LatestTotals | str,
+    *,
+    verbose: bool,
+    compact: bool,
 ) -> Table:
     """Lay out the elections so far. `legs` may be the reason why there are no totals.
 
     The `compact` form leaves room for many boards, unless the user asks for the `verbose` one.
     """
     total_rows = _brief_rows if compact and not verbose else partial(_total_rows, verbose=verbose)
+    rows = []
+    if isinstance(legs, LatestTotals):
+        span = f"{legs.first_s:.10g} s to {legs.end_s:.10g} s"
+        rows.append(("Counted", f"only the latest part, {span}; decmesh top counts all"))
+        legs = legs.legs
     if isinstance(legs, str):
-        rows = [("Consensus", legs)]
+        rows.append(("Consensus", legs))
     elif len(legs) == 1:
-        rows = list(total_rows(legs[0]))
+        rows += total_rows(legs[0])
     else:
-        rows = list(leg_rows({leg.side: total_rows(leg) for leg in legs}))
+        rows += leg_rows({leg.side: total_rows(leg) for leg in legs})
     if now := _present_text(status):
         rows.append(("Now", now))
     grid = labelled_grid()
@@ -55,9 +65,10 @@ def election_grid(
 
 def _total_rows(totals: ElectionTotals, *, verbose: bool) -> Rows:
     consensus = totals.consensus
-    yield "Consensus", outcome_text(consensus["epochs"], totals.failed)
-    yield from agreement_rows(consensus, by_majority=not totals.failed)
-    if verbose and (latency := consensus["latency_ms"]):
+    yield "Consensus", totals.omission or outcome_text(consensus["epochs"], totals.failed)
+    if consensus:
+        yield from agreement_rows(consensus, by_majority=not totals.failed)
+    if verbose and (latency := consensus.get("latency_ms")):
         yield "", f"{percentile_text(latency)} ms"
     yield from labelled(LEADERS, totals.leader_lines)
 
@@ -65,8 +76,8 @@ def _total_rows(totals: ElectionTotals, *, verbose: bool) -> Rows:
 def _brief_rows(totals: ElectionTotals) -> Rows:
     """Yield the maxima only: of rounds and latency, and of the overlaps and gaps."""
     consensus = totals.consensus
-    text = outcome_text(consensus["epochs"], totals.failed)
-    if latency := consensus["latency_ms"]:
+    text = totals.omission or outcome_text(consensus["epochs"], totals.failed)
+    if latency := consensus.get("latency_ms"):
         rounds = counted(max(agreed_by_rounds(consensus)), "round")
         text += f"; agreed in at most {rounds}, {latency['max']:,.10g} ms"
     yield "Consensus", text

@@ -1,12 +1,13 @@
 """Incremental reading of a running robot's spool, which puts no load on the plant."""
 
+import os
 from collections import deque
 from collections.abc import Iterator
 from typing import IO, Any, NamedTuple
 
 import msgpack
 
-from plant_server.spool.chunks import read_chunks
+from plant_server.spool.chunks import MAGIC, read_chunks
 from plant_server.spool.spool import (
     REPORT,
     SCENARIO,
@@ -52,6 +53,17 @@ class SpoolTail:
                 ticks = range(part.first_tick, part.first_tick + len(part.answers))
                 self._index.append((ticks, offset))
         return part
+
+    def seek_latest(self, size_bytes: int) -> None:
+        """Continue with the first intact chunk in the last bytes of the file, or at its end."""
+        start = self._file.seek(max(self._file.seek(0, os.SEEK_END) - size_bytes, 0))
+        latest, at = self._file.read(size_bytes), -1
+        # Records can contain the marker too, but then no valid checksum follows it.
+        while (at := latest.find(MAGIC, at + 1)) >= 0:
+            self._offset = self._file.seek(start + at)
+            if next(read_chunks(self._file), None):
+                return
+        self._offset = start + len(latest)
 
     def answers(self, requested: range) -> Iterator[tuple[int, Answers]]:
         """Yield the torque frames of the requested ticks that are still in the index."""
