@@ -27,6 +27,8 @@ HANG_S = 60.0
 PLANT = 0
 """The number of the plant's port. That of board i is 1 + i."""
 RETRY = {"period_init_ms": 50, "period_max_ms": 50}
+RECEIVE_BUFFER_BYTES = 131_072
+"""For a suspended tool. The kernel could otherwise grow its buffer to hold a whole run."""
 KINDS = {"observation": Observation, "torque": TorqueFrame, "link": LinkFrame}
 
 
@@ -67,6 +69,8 @@ class Tool(NamedTuple):
         endpoints = [f"{host}:{int(base_port) + port}" for port in ports]
         unicast = config["transport"]["unicast"]
         unicast["lowlatency"] = self.mode == "lowlatency"
+        if self.is_suspended:
+            config["transport"]["link"]["tcp"] = {"so_rcvbuf": RECEIVE_BUFFER_BYTES}
         if self.is_client:
             config["connect"] |= {"endpoints": endpoints, "timeout_ms": int(TIMEOUT_S * 1000)}
         else:
@@ -124,9 +128,9 @@ def start_on_terminal(argv: list[str], stack: ExitStack) -> subprocess.Popen[str
     """Start a `decmesh` command on a terminal that is never read, and wait for its first output."""
     master, terminal = pty.openpty()
     stack.callback(os.close, master)
-    streams = dict.fromkeys(("stdin", "stdout", "stderr"), terminal)
-    process = start_decmesh(*argv, **streams, env=os.environ | {"BROWSER": "true", "TERM": "xterm"})
-    os.close(terminal)
+    with os.fdopen(terminal, "r+b", buffering=0) as file:
+        environment = os.environ | {"BROWSER": "true", "TERM": "xterm"}
+        process = start_decmesh(*argv, stdin=file, stdout=file, stderr=file, env=environment)
     stack.callback(process.wait)
     stack.callback(process.kill)
     assert select.select([master], [], [], TIMEOUT_S)[0], f"{argv} prints nothing"
