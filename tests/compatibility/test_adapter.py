@@ -2,23 +2,28 @@
 
 import json
 from pathlib import Path
+from unittest.mock import MagicMock, patch
 
+import msgpack
 import pytest
+import zenoh
 
 from decmesh.scenario.load import load
+from decmesh.upgrade.adapter.bridge import Bridge
 from decmesh.upgrade.adapter.scenario import check_supported
 from decmesh.upgrade.adapter.translation import (
     BoardTranslation,
     downgrade_end,
     downgrade_observation,
 )
+from module_agent.firmware.config import board_config
 from protocol.robot.scenario import ScenarioError
-from protocol.wire.frames import ProtocolError, decode
+from protocol.wire import keys
+from protocol.wire.frames import ProtocolError, decode, seal
 from protocol.wire.timing import Timing
-from tests.system.external_boards import SMALLEST, replayed, run
+from tests.system.external_boards import SMALLEST, WIRE_1_KNEE, replayed, run
 
 HERE = Path(__file__).parent
-ADAPTER = ["{python}", "-m", "deploy.upgrade.adapter", "{joint}", "{scenario}"]
 VECTORS = {
     kind: [tuple(map(bytes.fromhex, pair)) for pair in pairs]
     for kind, pairs in json.loads((HERE / "wire1_vectors.json").read_bytes()).items()
@@ -86,11 +91,28 @@ def test_later_features_are_rejected_by_name(name, settings, message):
 @pytest.mark.processes
 @pytest.mark.slow
 def test_a_wire_1_board_moves_the_body_like_its_current_equivalent(tmp_path):
-    adapted = [*ADAPTER, "{python}", str(HERE / "programs/wire1_board.py"), "{scenario}"]
     hashes = []
-    for name, command in (("current", SMALLEST), ("adapted", adapted)):
+    for name, command in (("current", SMALLEST), ("adapted", WIRE_1_KNEE)):
         run(tmp_path / name, "lossy", {1: command}, "run.duration_s=0.1")
         hashes.append(json.loads((tmp_path / name / "summary.json").read_bytes())["state_sha256"])
     assert hashes[0] == hashes[1]
     _, facts = replayed(tmp_path / "adapted")
     assert facts["identical"], facts
+
+
+def test_the_adapter_does_not_enrol_as_the_built_in_board():
+    """The plant would repeat observations that the program might compute twice."""
+    scenario, private = load("paper"), MagicMock()
+    bridge = Bridge(private, MagicMock(), board_config(scenario, "knee"), rig=scenario.rig.name)
+    query = MagicMock()
+    query.payload.to_bytes.return_value = wire1_request()
+    with patch.object(zenoh, "open") as opened:
+        bridge._on_request(query)
+    selector = opened.return_value.__enter__.return_value.get.call_args.args[0]
+    assert str(selector.key_expr) == keys.enrol("knee")
+    assert keys.BUILT_IN not in str(selector.parameters).split(";")
+
+
+def wire1_request():
+    fields = 1, "robot", "knee", 0, bytes(32), 5, 3, 0, 10.0, 0.5, 0.25, 0.2
+    return seal(msgpack.packb(fields))

@@ -13,6 +13,7 @@ from decmesh.metrics.judging import durations
 from decmesh.metrics.posture import settling
 from decmesh.scenario.load import load
 from tests.ports import in_rig_folder_only
+from tests.system.c_board import program  # noqa: F401 - a fixture
 from tests.system.rig import Rig
 
 

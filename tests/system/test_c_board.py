@@ -1,8 +1,6 @@
 """The standalone C board over Zenoh, built with each library that is installed."""
 
 import json
-import os
-import shutil
 import subprocess
 
 import pytest
@@ -13,6 +11,7 @@ from decmesh.launch.programs import board_command
 from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
+from tests.system.c_board import security
 from tests.system.external_boards import replayed, run
 from tests.system.lan import IMMOVABLE
 from tests.system.rig import CRAWL, TIMEOUT_S, eventually, full_speed, has_started, status_of
@@ -20,35 +19,8 @@ from tests.system.test_conform import run_one_clause
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
-PACKAGES = {"ZENOH_C": "zenohc", "ZENOH_PICO": "zenohpico"}
-"""The Makefile's variable for each library, and its name in pkg-config."""
 CUT = '{do="cut", link="ankle-knee", at_s=0.1, duration_s=0.05}'
 KNEE_OUT = '{do="unplug", joint="knee", at_s=0.2}, {do="plug", joint="knee", at_s=0.3}'
-
-
-def prefix_of(library):
-    if library in os.environ or shutil.which("pkg-config") is None:
-        return os.environ.get(library, "")
-    argv = ["pkg-config", "--variable=prefix", PACKAGES[library]]
-    return subprocess.run(argv, capture_output=True, text=True, check=False).stdout.strip()
-
-
-@pytest.fixture(scope="module", params=PACKAGES)
-def program(request, tmp_path_factory):
-    """Build the board and return its path, which is named after the library."""
-    library, prefix = request.param, prefix_of(request.param)
-    if not prefix:
-        pytest.skip(f"{PACKAGES[library]} is not installed; set {library} to its prefix")
-    path = tmp_path_factory.mktemp("board") / library
-    variables = dict.fromkeys(PACKAGES, "") | {library: prefix, "BOARD_OUT": path}
-    argv = ["make", "board", *(f"{name}={value}" for name, value in variables.items())]
-    result = subprocess.run(argv, capture_output=True, text=True, check=False)
-    assert result.returncode == 0, result.stderr
-    return path
-
-
-def security(program):
-    return "rig.security=" + ("open" if program.name == "ZENOH_PICO" else "secret")
 
 
 def commands(program, *boards):
