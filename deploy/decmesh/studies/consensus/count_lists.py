@@ -8,19 +8,27 @@
 The ranges are those of `study --vary`, except that the step is 1 by default.
 """
 
+from collections.abc import Callable
+
 from decmesh.studies.study.design import range_steps
 
 
-def parse_counts(text: str, option: str) -> list[int]:
-    """Return the values without duplicates. Raises ValueError."""
+def parse_counts(text: str, option: str, warn: Callable[[str], None] = lambda _: None) -> list[int]:
+    """Return the values without duplicates. Raises ValueError.
+
+    `warn` receives a line for each range whose step leaves only one value.
+    """
+    problems: list[str] = []
     try:
-        items = [_values(item) for item in text.split(",")]
+        items = [_values(item, problems.append) for item in text.split(",")]
     except ValueError as error:
         raise ValueError(f"{option} {error}") from error
+    for problem in problems:
+        warn(f"warning: {option}: {problem}")
     return list(dict.fromkeys(count for counts in items for count in counts))
 
 
-def _values(item: str) -> list[int]:
+def _values(item: str, warn: Callable[[str], None]) -> list[int]:
     invalid = ValueError(
         f"{item!r:.40} is invalid; expected whole numbers or ranges, e.g. 3,5,10 or 3:12:3"
     )
@@ -32,6 +40,6 @@ def _values(item: str) -> list[int]:
         raise invalid from None
     if len(parts) == 1:
         return whole
-    if not (steps := range_steps(":".join(parts), default_step="1")):
+    if not (steps := range_steps(":".join(parts), default_step="1", warn=warn)):
         raise invalid
     return [round(float(step)) for step in steps]

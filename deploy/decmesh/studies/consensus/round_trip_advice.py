@@ -17,6 +17,8 @@ def round_trip_advice(rows: Sequence[ConsensusRow]) -> str | None:
         never_won = [row for row in undecided if row.enabled_1 == 0]
         problem = "had no winner, although R holds a round trip. Votes may be split."
         return f"{_names(never_won)} {problem}" if never_won else None
+    if any(row.bus for row in rows):  # A number would pass for `election.rounds`.
+        return f"{_names(hurried)} mostly had no winner. For a round trip, use more --rounds"
     # The option applies to every row, so it must not shorten the elections of another one.
     rounds = min(max(map(_round_trip_or_more, rows)), ROUNDS_MAX)
     return f"{_names(hurried)} mostly had no winner. For a round trip, use --rounds {rounds}"

@@ -69,3 +69,28 @@ def test_invalid_rounds_are_rejected(rounds):
     assert process.returncode == ExitCode.BAD_INPUT
     assert "--rounds" in process.stderr
     assert rounds.split(",")[-1] in process.stderr
+
+
+@pytest.mark.parametrize(("text", "count"), [("3:6:4", 1), ("3:6:x4,2:3:5", 2), ("3:6:3,7", 0)])
+def test_each_range_with_one_value_is_reported(text, count):
+    lines = []
+    assert parse_counts(text, "--boards", lines.append) == parse_counts(text, "--boards")
+    assert [line.startswith("warning: --boards: the step exceeds") for line in lines] == [
+        True
+    ] * count
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize(
+    ("name", "text"), [("loss", "0:0.3:4"), ("boards", "3:5:4"), ("rounds", "2:5:4")]
+)
+def test_a_step_that_exceeds_its_range_warns_and_changes_nothing(name, text, caplog, tmp_path):
+    options = {"graph": "line", "boards": 3, "loss": 0, "rounds": 2, "epochs": 5, "workers": 1}
+    assert api.measure_consensus(**options | {name: text}) == api.measure_consensus(**options)
+    (logged,) = caplog.messages
+    assert f"{name}: the step exceeds" in logged
+    flags = [f"--{key}={value}" for key, value in (options | {name: text}).items()]
+    result = without_figures("measure", "consensus", *flags, "--out", tmp_path)
+    assert result.exit_code == ExitCode.OK
+    assert f"--{name}: the step exceeds" in result.stderr

@@ -10,10 +10,11 @@ import pytest
 from decmesh.cli.table_layout import natural_width
 from decmesh.studies.consensus.case import Epoch
 from decmesh.studies.consensus.network import BatchResult
-from decmesh.studies.consensus.precision import lower_bound_notes, lower_bound_text
+from decmesh.studies.consensus.precision import lower_bound_note, lower_bound_text
 from decmesh.studies.consensus.process_reports import Ballots, Votes
 from decmesh.studies.consensus.run import Quantiles, Rates, records, rows
-from decmesh.studies.consensus.table import consensus_table, legend_lines
+from decmesh.studies.consensus.table import consensus_table
+from decmesh.studies.consensus.table_notes import legend_lines
 from tests.decmesh.studies.consensus.test_comparison import case, row
 
 REFERENCE = Path(__file__).parents[4] / "deploy/docs/reference/elections.md"
@@ -41,7 +42,7 @@ def test_elections_without_agreement_count_and_unopposed_epochs_do_not():
 def test_the_mean_and_the_wall_time_omit_unopposed_epochs():
     found = row_of([1, 0, 0, 4], [None, 0.1, 0.1, 3.0])
     assert (found.election_rounds_mean, *found.election_wall_ms) == (2.5, 3.0, 3.0, 3.0, 3.0)
-    assert not list(lower_bound_notes([found]))
+    assert lower_bound_note([found]) is None
 
 
 @pytest.mark.parametrize("seed", range(10))
@@ -83,7 +84,7 @@ def test_the_printed_rounds_remove_every_bound_of_max_consensus(seed):
     random = Random(seed)
     network = random.choice(["line", "tree", "random"]), random.randint(6, 12)
     options = {"loss": random.choice([0.0, 0.3, 0.6]), "delay": random.choice([1, 2])}
-    (note,) = lower_bound_notes([row(*network, rounds=1, **options)])
+    note = lower_bound_note([row(*network, rounds=1, **options)])
     rounds = int(re.search(r"--rounds (\d+)$", note)[1])
     assert None not in row(*network, rounds=rounds, **options).election_rounds
 
@@ -115,8 +116,9 @@ def test_a_comparison_of_processes_fits_80_columns_with_whole_names(label, unopp
     printed = cells(table)
     assert natural_width(table) <= 80
     assert printed["protocol"][1].replace("\n", "") == label
-    assert ("several winners" in printed) == ("no winner" in printed) == (not unopposed)
-    assert ("omitted" in " ".join(legend_lines([first], table))) == bool(unopposed)
+    assert ("several winners" in printed) == ("no winner" in printed)
+    assert ("omitted" in " ".join(legend_lines([first], table))) == ("no winner" not in printed)
+    assert "R for 0.1%" in printed
 
 
 def test_new_columns_are_appended_and_the_reference_lists_all():
@@ -138,5 +140,5 @@ def test_the_bound_of_the_mean_is_rounded_down():
 
 
 def test_the_printed_rounds_do_not_shorten_a_row_that_agreed():
-    (note,) = lower_bound_notes([row(boards=6, rounds=1), row(rounds=40)])
+    note = lower_bound_note([row(boards=6, rounds=1), row(rounds=40)])
     assert int(note.split("--rounds")[1]) >= 40

@@ -16,12 +16,8 @@ from decmesh.studies.consensus.loss_lists import parse_losses
 from decmesh.studies.consensus.network import BatchResult
 from decmesh.studies.consensus.round_trip_advice import round_trip_advice
 from decmesh.studies.consensus.run import rows
-from decmesh.studies.consensus.table import (
-    consensus_table,
-    leader_legend_lines,
-    leader_table,
-    legend_lines,
-)
+from decmesh.studies.consensus.table import consensus_table, leader_table
+from decmesh.studies.consensus.table_notes import leader_legend_lines, legend_lines
 from protocol.process.exit_codes import ExitCode
 from tests import commands
 from tests.decmesh.studies.consensus.timed_cases import RAFT, timed_case, timed_row
@@ -69,7 +65,7 @@ def test_one_line_names_the_shared_clock():
     shared, own = row_of([], timer="plant", failover=False), row_of([])
     for results in ([shared], [shared, own], [shared._replace(bus="can")]):
         (line,) = (line for line in legend(*results).splitlines() if "share a clock" in line)
-        assert "--timer" in line
+        assert ("--timer" in line) == (not results[0].bus)
     assert "share a clock" not in legend(own)
 
 

@@ -39,9 +39,8 @@ def exact_report(
     """Yield the tables and lines. `folder` is the place of the scenarios."""
     for result in results:
         yield _table(result)
-        yield _wrapped(
-            " ".join((_extent(result), *_later_elections(result.scope), *_sample(result)))
-        )
+        extent = _extent(result), *_later_elections(result.scope), *_sample(result)
+        yield _wrapped(" ".join(extent), hanging="  ")
         for outcome in result.outcomes:
             own = [
                 each for each in scenarios if (each.case, each.outcome) == (result.case, outcome)
@@ -50,9 +49,7 @@ def exact_report(
             yield from _pattern(result, outcome, by_kind.get(Example))
             yield from _series(result, outcome, by_kind.get(Series))
         yield ""
-    for paragraph in _scope(results):
-        yield _wrapped(paragraph)
-    yield "The boards share a clock. Without --exact, --timer gossip gives each its own."
+    yield from (_wrapped(note, hanging="  ") for note in _scope(results))
     if written := [scenario for scenario in scenarios if scenario.text]:
         path = quote_path(folder / written[0].name)
         yield "\nTo reproduce a failure on the robot, and to draw it:"
@@ -223,33 +220,33 @@ def _pattern(
 
 
 def _scope(results: Sequence[ExactResult]) -> Iterator[str]:
-    """Explain the columns, and state what the results cover and assume."""
+    """Yield at most four notes on what the results assume and cover."""
     periods = sorted({period_s(result.case) for result in results})
     period = f"{1e3 * periods[0]:g} ms" + ", or R + 1 ticks if that is longer" * (len(periods) > 1)
-    yield "per election: probability if all orders of urgency are equally likely."
-    yield "worst order: the same for the order that fails most often."
-    yield f"mean time between failures: at an election period of {period}."
+    yield (
+        "per election: all orders of urgency are equally likely. The mean time between failures"
+        f" is for an election period of {period}."
+    )
     if (burst_ms := next(rows_of(results[0])).burst_ms) is None:
         yield "Losses are independent. Bursts can be far worse; try --burst 30ms."
     else:
         yield f"Each direction of each link loses frames in bursts of {burst_ms:g} ms on average."
-    yield ""
     values = max((result.scope.urgencies for result in results), key=len)
+    has_scenarios = all(line_of_three(result.case) for result in results)
     yield (
         f"The search covers the first election, with urgencies from {values[0]:g} to"
-        f" {values[-1]:g}. It holds for other values and later elections if a rule only compares"
-        " urgencies and keeps nothing between elections. It assumes a deterministic rule whose"
-        " state is in its instance, and boards that share a clock. Frames arrive on time or are"
-        " lost, and no board restarts."
+        f" {values[-1]:g}. The boards share a clock, frames arrive on time or are lost, and no"
+        " board restarts."
+        + " Scenarios are written only for a line of three boards."
+        * (not has_scenarios)
     )
     if any(result.case.variant.protocol.source for result in results):
         yield (
-            "Other values, lasting cuts, late frames and restarts are only sampled, so a failure"
-            " with them can remain hidden."
+            "It holds for other values and later elections if a rule is deterministic, only"
+            " compares urgencies and keeps nothing between elections. Other values, lasting cuts,"
+            " late frames and restarts are only sampled, so a failure with them can remain hidden."
+            " State in files, clocks or libraries is detected only if it changes a replayed vote."
         )
-        yield "State in files, clocks or libraries is detected only if it changes a replayed vote."
-    if not all(line_of_three(result.case) for result in results):
-        yield "Scenarios are written only for a line of three boards."
 
 
 def _joined_items(line: str) -> str:
@@ -257,6 +254,6 @@ def _joined_items(line: str) -> str:
     return ", ".join(item.replace(" ", NO_BREAK) for item in line.split(", "))
 
 
-def _wrapped(text: str, indent: str = "") -> str:
-    lines = wrap(text, COLUMNS, initial_indent=indent, subsequent_indent=2 * indent)
+def _wrapped(text: str, indent: str = "", hanging: str = "") -> str:
+    lines = wrap(text, COLUMNS, initial_indent=indent, subsequent_indent=hanging or 2 * indent)
     return "\n".join(lines).replace(NO_BREAK, " ")

@@ -108,3 +108,12 @@ def test_failed_is_the_first_rate_of_max_consensus_only():
     assert first.get_ylabel().startswith("Failed")
     assert lines(first) == [[[1e-4, -1.0]]]
     assert drawn(failed._replace(protocol="quorum")).axes[0].get_ylabel().startswith("No agreement")
+
+
+def test_a_sweep_of_rounds_has_a_line_for_each_loss():
+    rows = [row(q ** (r - 1), loss=q, rounds=r) for r in (2, 3, 4) for q in (0.01, 0.1)]
+    (axes,) = drawn(*rows).axes
+    assert axes.get_xlabel() == "Rounds per election, R"
+    assert [[*line.get_xdata()] for line in axes.lines] == [[2, 3, 4]] * 2
+    heights = [height for line in axes.lines for height in line.get_ydata()]
+    assert heights == pytest.approx([-2, -4, -6, -1, -2, -3])
