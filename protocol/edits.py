@@ -13,12 +13,12 @@ import zlib
 from collections.abc import Iterable, Mapping
 from functools import cache
 
-from protocol.checked_sources import BOARD, PLANT, changed_sources
+from protocol.checked_sources import BOARD, ELECTORS, PLANT, changed_sources
 
 BACKEND_VARIABLE = "DECMESH_BOARDS"
 """Environment variable: "python" disables the C boards, and "c" keeps them despite an edit."""
 LOOP_VARIABLE = "DECMESH_LOOP"
-"""The same for the native tick loop. "c" also keeps the body and the arithmetic in C."""
+"""The same for the native tick loop. "c" also keeps body, arithmetic and `ELECTORS` in C."""
 NOTED_VARIABLE = "DECMESH_NOTED_EDITS"
 NAMES_MAX = 3
 
@@ -38,9 +38,14 @@ def plant_edits(edits: Edits | None = None) -> Edits:
     return _unless_forced(LOOP_VARIABLE, PLANT, edits)
 
 
+def robot_edits(edits: Edits | None = None) -> Edits:
+    """Return the edits that put any part of a robot in Python."""
+    return {**board_edits(edits), **plant_edits(edits)}
+
+
 def active_edits(edits: Edits | None = None) -> Edits:
     """Return the edits that take effect, among `edits` or else among those of this process."""
-    return {**board_edits(edits), **plant_edits(edits)}
+    return {**robot_edits(edits), **_unless_forced(LOOP_VARIABLE, ELECTORS, edits)}
 
 
 def is_edited(*sources: str) -> bool:
@@ -105,6 +110,8 @@ def _print_once(note: str, _revision: str) -> None:
 
 def _effect(edits: Edits, *, board_only: bool) -> str:
     change = f"in Python instead of C to apply {edits_text(edits)}"
+    if not robot_edits():
+        return f"measure consensus runs {change}; its elections take about 10 times as long"
     if not board_edits():
         return f"the plant runs {change}; in-process runs take about 20 times as long"
     chips = "an emulated chip with mailbox firmware runs without the edit"

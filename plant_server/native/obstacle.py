@@ -3,7 +3,7 @@
 import os
 
 from plant_server.body.native import native_obstacle
-from protocol.edits import LOOP_VARIABLE, active_edits, edits_text
+from protocol.edits import LOOP_VARIABLE, edits_text, robot_edits
 from protocol.robot.scenario import Scenario
 
 try:
@@ -21,7 +21,7 @@ def loop_obstacle(scenario: Scenario) -> str | None:
         return f"{LOOP_VARIABLE}=python is set"
     if not LOOP_AVAILABLE:
         return "the C extension is not built"
-    if edits := active_edits():  # Also those of the firmware: step boards use its link model.
+    if edits := robot_edits():  # Also those of the firmware: step boards use its link model.
         return f"the C code lacks {edits_text(edits)}"
     return _feature_obstacle(scenario) or native_obstacle()
 

@@ -322,6 +322,10 @@ from tests.decmesh.launch import test_native_remote as remote
 for seed in range(2000, 2004):
     assert remote.fuzz(seed, 500)["native ticks"]
 remote.test_replies_from_another_thread_wake_the_loop()
+import pytest
+elections = "tests/decmesh/studies/consensus/test_native_network.py"
+options = "-q --capture=sys -p no:cacheprovider".split()  # A sanitizer writes to descriptor 2.
+assert pytest.main([elections, *options, "-k", "not earlier_build"]) == 0
 """
 
 
@@ -329,4 +333,4 @@ remote.test_replies_from_another_thread_wake_the_loop()
 @needs_compiler
 def test_the_sanitizers_find_no_error(tmp_path: Path) -> None:
     result = run_sanitized("plant_server.native.loop_core", SANITIZED_RUN, tmp_path)
-    assert result.returncode == 0, result.stderr
+    assert result.returncode == 0, result.stdout + result.stderr
