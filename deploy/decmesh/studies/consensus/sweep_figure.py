@@ -37,7 +37,10 @@ def sweep_quantities(
         rate = row.failed_rate
         return rate._replace(value=rate.value or nan, low=max(rate.low, floor))
 
-    quantities = [FAILED._replace(value=failed, log_floor=floor)]
+    # A line to an exact zero would fall at once, and so cross the goal too early.
+    quantities = [
+        FAILED._replace(value=failed, exact=lambda row: row.failed_exact or None, log_floor=floor)
+    ]
     if not (caption := flat_caption(SEVERAL, rows, layout.line_label)):
         quantities.append(SEVERAL)
     if any(row.has_wall_time for row in rows):

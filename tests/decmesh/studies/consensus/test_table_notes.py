@@ -70,7 +70,7 @@ def test_the_column_for_the_goal_stays_at_80_columns(bus, heading):
         f"--graph ring {PROTOCOLS} --timer plant,gossip --delay 1ms",
         "--graph arcs.txt --protocol max-consensus,quorum",
         "--channel superposition",
-        f"--graph line --exact --protocol max-consensus,quorum --rounds 2",
+        f"--graph line --exact --protocol max-consensus,{RAFT} --rounds 2",
     ],
 )
 def test_at_most_four_notes_follow_each_table(options, tmp_path, monkeypatch):

@@ -93,7 +93,7 @@ def test_extreme_probabilities_lie_inside_the_panel(probability):
     (axes,) = drawn(row(probability), row(1.0, rounds=1), never(rounds=9)).axes
     low, high = axes.get_ylim()
     assert all(low < y < high for line in lines(axes) for _, y in line)
-    assert lines(axes)[1][0][1] > heights(axes)["0"]
+    assert lines(axes)[0][1][1] > heights(axes)["0"]
 
 
 def test_the_same_rows_give_the_same_files(tmp_path):
