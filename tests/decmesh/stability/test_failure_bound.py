@@ -12,7 +12,7 @@ from decmesh.stability.election_network import deliveries
 from decmesh.tabular.confidence import upper_bound
 from tests.commands import decmesh
 
-RARE = "link.loss=1e-7"
+RARE, REALTIME = "link.loss=1e-7", "run.mode=realtime"
 TWO_RINGS = ["body.modules=5", 'network.spare_links=["j1-j3","j3-j5"]']
 LONG_BURSTS = ["link.burst_start=5e-6", "link.burst_end=1e-4", "link.burst_loss=1"]
 """A link is silent for 1/21 of the time, in bursts that outlast a whole sample."""
@@ -20,19 +20,20 @@ LONG_BURSTS = ["link.burst_start=5e-6", "link.burst_end=1e-4", "link.burst_loss=
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("name", "settings", "outcome", "names_exact"),
+    ("name", "settings", "outcome"),
     [
-        ("chain", [RARE, *TWO_RINGS], "several winners", True),
-        ("paper", [RARE, "election.protocol=quorum"], "no winner", True),
-        ("wireless", [RARE, "election.rounds=10"], "several winners", False),
+        ("chain", [RARE, *TWO_RINGS, REALTIME], "several winners"),
+        ("paper", [RARE, "election.protocol=quorum", REALTIME], "no winner"),
+        ("wireless", [RARE, "election.rounds=10"], "several winners"),
     ],
 )
-def test_check_prints_the_bound_and_no_warning(name, settings, outcome, names_exact):
+def test_check_prints_the_bound_and_no_warning(name, settings, outcome):
     printed = decmesh("check", name, *(f"--set={setting}" for setting in settings)).stdout
     (line,) = (line for line in printed.splitlines() if "95 % confidence" in line)
     assert printed.startswith(f"{name}: valid;")
     assert outcome in line
-    assert ("--exact" in line) == names_exact
+    assert "--exact" not in printed
+    assert "decmesh study" in printed
 
 
 @pytest.mark.slow

@@ -1,0 +1,79 @@
+"""The rounds that `check` recommends, against runs of the robots that apply them."""
+
+import os
+import random
+
+import pytest
+from scipy.stats import binom
+
+from decmesh.recording.epochs import epochs
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.prepare import prepare
+from decmesh.scenario.uses import INSPECT
+from decmesh.stability.loss_rounds import loss_rounds
+from decmesh.stability.recommended_rounds import recommendation
+from decmesh.stability.rounds import round_advice
+
+ROBOTS = int(os.environ.get("DECMESH_ROUNDS_ROBOTS", "4"))
+PROTOCOLS = "max-consensus", "quorum", "max-consensus", "quorum", "event-triggered"
+ELECTIONS, START_ELECTIONS = 2000, 3
+"""The first elections are omitted, because timers that gossip listen first."""
+FALSE_ALARMS = 1e-4
+
+
+def robot(settings):
+    return prepare("chain", settings, INSPECT).scenario
+
+
+def recommended(settings):
+    scenario = robot(settings)
+    return recommendation(scenario, loss_rounds(scenario), round_advice(scenario).rounds_needed)
+
+
+def random_settings(seed):
+    draw, protocol = random.Random(seed), PROTOCOLS[seed % len(PROTOCOLS)]
+    modules, timer = draw.randint(2, 5), draw.choice(["plant", "plant", "gossip", "free"])
+    networks = [
+        [],
+        ["link.delay_ms=1"],
+        ["link.jitter_ms=1"],
+        ["link.burst_start=0.01", "link.burst_end=0.5"],
+        ["bus.kind=can-fd", "run.link_frame=compact", "bus.every_ticks=2", "bus.per=cable"],
+        [f'network.spare_links=["j1-j{modules}"]'] * (modules > 2),
+    ]
+    return [
+        f"run.seed={seed}",
+        f"body.modules={modules}",
+        f"election.protocol={protocol}",
+        f"election.timer={timer}",
+        f"link.loss={draw.uniform(0.02, 0.25):.3f}",
+        *["board.j2.clock.offset_ms=1"] * (timer != "plant"),
+        *draw.choice(networks),
+    ]
+
+
+def failed_elections(settings, rounds, count):
+    """Run at rest, where the last board wins, with a short period for more elections."""
+    period_ms = rounds + 4 - rounds % 2
+    timing = f"election.period_s={period_ms / 1e3}", f"run.duration_s={count * period_ms / 1e3}"
+    scenario = robot([*settings, f"election.rounds={rounds}", "board.*.initial_deg=0", *timing])
+    failed = epochs(simulated(scenario)).failed(scenario.election)[START_ELECTIONS:]
+    assert len(failed) > 0.9 * count
+    return failed
+
+
+@pytest.mark.quick_cases(0)
+@pytest.mark.parametrize("seed", range(ROBOTS))
+def test_a_random_robot_reaches_the_goal_with_the_recommendation(seed):
+    settings = random_settings(seed)
+    advice = recommended(settings)
+    failed = failed_elections([*settings, *advice.overrides], advice.rounds, ELECTIONS)
+    assert failed.sum() <= binom.isf(FALSE_ALARMS, len(failed), 1e-3), settings
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("protocol", ["max-consensus", "quorum"])
+def test_a_line_misses_the_goal_with_three_rounds_fewer(protocol):
+    settings = ["body.modules=4", "link.loss=0.15", f"election.protocol={protocol}"]
+    failed = failed_elections(settings, recommended(settings).rounds - 3, 2 * ELECTIONS)
+    assert failed.sum() > binom.isf(FALSE_ALARMS, len(failed), 1e-3)
