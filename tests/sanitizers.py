@@ -15,7 +15,8 @@ from tests.module_agent.c_board import SANITIZED
 ROOT = Path(__file__).parents[1]
 ASAN_OPTIONS = "detect_leaks=0:malloc_context_size=0"
 """Recording the stack of each of Python's allocations would take most of the time."""
-PREAMBLE = f"import gc; gc.set_threshold({YOUNG_OBJECTS_MAX})\n"
+PREAMBLE = f"import gc, os; gc.set_threshold({YOUNG_OBJECTS_MAX}); del os.environ['LD_PRELOAD']\n"
+"""Children do not load the extension, and a compiler can fail with the sanitizer preloaded."""
 
 
 def run_sanitized(module: str, script: str, folder: Path) -> subprocess.CompletedProcess[str]:
