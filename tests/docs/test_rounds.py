@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 
 from decmesh.cli.application import app
 from tests.docs.documents import CHAPTERS, FENCE, Block, blocks, section
-from tests.docs.shell import check_session, run_blocks
+from tests.docs.shell import check, check_session, run_blocks
 
 pytestmark = pytest.mark.slow
 
@@ -36,6 +36,17 @@ def output_of(command: str, folder: Path) -> str:
 @pytest.mark.parametrize("block", SESSIONS, ids=lambda block: "-".join(block.text.split()[2:4]))
 def test_example_prints_the_documented_output(block: Block, tmp_path: Path) -> None:
     check_session(block, tmp_path)
+
+
+def test_the_study_confirms_the_recommended_rounds_of_both_protocols(tmp_path: Path) -> None:
+    page = tmp_path / "section.md"
+    page.write_text(section(ROUNDS, "Choose the number of rounds"), encoding="utf-8")
+    steps = blocks(page)
+    printed = run_blocks(steps, tmp_path)
+    check(steps, printed)
+    recommended = ",".join(re.findall(r"^recommended: (\d+) rounds", printed[0], re.MULTILINE))
+    assert f"election.rounds={recommended}'" in steps[-2].text
+    assert len([*tmp_path.glob("runs/*/runs.png")]) == 1
 
 
 @pytest.mark.processes
