@@ -1,5 +1,6 @@
 """The rounds that `check` recommends, against runs of the robots that apply them."""
 
+import json
 import os
 import random
 
@@ -13,6 +14,7 @@ from decmesh.scenario.uses import INSPECT
 from decmesh.stability.loss_rounds import loss_rounds
 from decmesh.stability.recommended_rounds import recommendation
 from decmesh.stability.rounds import round_advice
+from tests.commands import decmesh
 
 ROBOTS = int(os.environ.get("DECMESH_ROUNDS_ROBOTS", "4"))
 PROTOCOLS = "max-consensus", "quorum", "max-consensus", "quorum", "event-triggered"
@@ -77,3 +79,16 @@ def test_a_line_misses_the_goal_with_three_rounds_fewer(protocol):
     settings = ["body.modules=4", "link.loss=0.15", f"election.protocol={protocol}"]
     failed = failed_elections(settings, recommended(settings).rounds - 3, 2 * ELECTIONS)
     assert failed.sum() > binom.isf(FALSE_ALARMS, len(failed), 1e-3)
+
+
+@pytest.mark.slow
+def test_the_cost_is_that_of_the_robot_with_the_advice():
+    """With fewer rounds, the default period of this chain is half as long."""
+
+    def checked(*settings):
+        options = [word for setting in settings for word in ("--set", setting)]
+        return json.loads(decmesh("check", "chain", "--json", *options).stdout)
+
+    chain = "body.modules=5", "link.loss=0.1", "election.protocol=quorum", "election.timer=gossip"
+    before = checked(*chain)["agreement"]["recommended"]
+    assert checked(*chain, *before["overrides"])["agreement"]["recommended"] == before

@@ -109,9 +109,7 @@ def test_an_upper_bound_gives_no_exact_ratio(plain):
             )
         )[0]
 
-    assert "max-consensus decides up to 2.0 times faster than quorum: 5 against ≤ 10" in speed(
-        5, 10
-    )
+    assert "max-consensus decides in 5 ms, and quorum in ≤ 10 ms" in speed(5, 10)
     assert "quorum decides at least 2.0 times faster than max-consensus: ≤ 5" in speed(10, 5)
 
 
