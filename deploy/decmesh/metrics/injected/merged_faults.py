@@ -11,9 +11,9 @@ from itertools import product
 from operator import itemgetter
 from typing import NamedTuple
 
+from decmesh.metrics.injected.board_series import cable_orders
 from decmesh.metrics.injected.faults import Fault, link_list
 from decmesh.recording.trajectory import Trajectory
-from decmesh.scenario.link_names import board_cables
 from protocol.robot.event_text import ALL_LINKS, Pair, link_lanes
 from protocol.robot.structure import all_pairs
 
@@ -77,15 +77,11 @@ def _by_board(run: Trajectory, entries: Sequence[MergedFault]) -> Iterator[Merge
 
 
 def _board_targets(run: Trajectory) -> Iterator[_BoardCables]:
-    """Yield the targets of commands on a board. Such a command can skip empty sockets."""
-    adjacency, sockets = run.scenario.adjacency, run.scenario.sockets
+    """Yield the targets of commands on a board."""
     for (board, joint), one_way in product(enumerate(run.joints), (False, True)):
-        every = board_cables([board], run.joints, adjacency, one_way=one_way)
-        fixed = [pairs for pairs in every if sockets.isdisjoint(pairs[0])]
         name = f"links {'from' if one_way else 'of'} {joint}"
-        for cables in (every, fixed):
-            if len(cables) > 1:
-                yield _BoardCables(name, list(map(frozenset, cables)))
+        for cables in cable_orders(run.scenario, [board], one_way=one_way):
+            yield _BoardCables(name, cables)
 
 
 def _joined(run: Trajectory, parts: Sequence[Fault]) -> Fault | None:
