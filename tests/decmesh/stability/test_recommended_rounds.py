@@ -87,7 +87,7 @@ def test_the_cost_is_that_of_the_robot_with_the_advice():
 
     def checked(*settings):
         options = [word for setting in settings for word in ("--set", setting)]
-        return json.loads(decmesh("check", "chain", "--json", *options).stdout)
+        return json.loads(decmesh("check", "chain", "--json", *options).stdout)["loop"]
 
     chain = "body.modules=5", "link.loss=0.1", "election.protocol=quorum", "election.timer=gossip"
     before = checked(*chain)["agreement"]["recommended"]
