@@ -67,13 +67,22 @@ def test_another_command_can_come_between_the_cables(start_up_ms):
     [
         ("left_knee", ["left_ankle"], False),
         ("knee", ["left_ankle", "right_ankle"], False),
-        ("leader", ["left_ankle", "right_ankle"], False),
         ("ankle-knee", ["left_ankle", "right_ankle"], True),
     ],
 )
 def test_two_legs(link, absent, expected):
     events = [*(unplug(joint, at_s=0.12) for joint in absent), cut(link)]
     assert is_lost(events, "biped") == expected
+
+
+@pytest.mark.slow
+@needs_mujoco
+def test_a_cut_of_the_leaders_of_two_legs_beside_absent_ankles():
+    pose = {"board.ankle.initial_deg": 3, "board.knee.initial_deg": -6, "board.hip.initial_deg": 3}
+    absent = [unplug(ankle, at_s=0.026) for ankle in ("left_ankle", "right_ankle")]
+    run = run_of([*absent, cut("leader", at_s=0.029)], "biped", **pose)
+    leaders = [run.joints[board] for board in run.enabled[28, :6].nonzero()[0]]
+    assert (leaders, FaultLog(run).lost) == (["left_knee", "right_knee"], [])
 
 
 @pytest.mark.quick_cases(0)
