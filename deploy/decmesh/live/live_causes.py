@@ -1,7 +1,8 @@
 """The reason for an overlap or a gap of a running robot, as far as it is already certain.
 
 The rules of `leader_causes` need the whole run. These name a fault only where those cannot name
-another:
+another for the start of the stretch. If a later cut or outage then lasts for most of it, the
+result and the page of the recording name that one instead.
 
 1. A gap that begins when the leader's board leaves is caused by that outage. If the leader
    stopped driving in another way, no fault is named.
