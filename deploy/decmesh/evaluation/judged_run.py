@@ -71,6 +71,8 @@ class JudgedRun(Struct, frozen=True, omit_defaults=True):
     """Whether the custom elections of a fault-free run fail without an excuse."""
     leaderless: tuple[Leaderless, ...] = ()
     """The stretches without a single leader that end the run or its follow-up."""
+    unended: tuple[Reason, ...] = ()
+    """In a longer run of a trial, the upper limits on an overlap or a gap that has no end."""
     without_failover: tuple[str, ...] = ()
     """The requirements on a fail-over time that is 0 because no leader was lost."""
     longer: "JudgedRun | None" = None

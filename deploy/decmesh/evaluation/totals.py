@@ -40,13 +40,12 @@ def longer_results(
         longer, message = result, f"{result.message} in a run of {duration_s:g} s"
         if result.measure in added:
             longer = judged(requirement, result.value)
+            longer.caveat = result.caveat
             message = (
                 f"{longer.message} in a run of {duration_s:g} s; this limit is {result.limit:g}"
                 " plus the fault-free energy after the scenario's end"
             )
-        named = longer._replace(requirement=result.requirement, message=message)
-        named.caveat = result.caveat
-        found.append(named)
+        found.append(longer._replace(requirement=result.requirement, message=message))
     return found
 
 
