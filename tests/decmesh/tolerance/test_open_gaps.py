@@ -11,7 +11,7 @@ QUORUM = {
     "run.tick_ms": 5,
     "run.duration_s": 0.2,
 }
-BRIEF = QUORUM | {"run.duration_s": 0.005}
+BRIEF = QUORUM | {"election.period_s": 0.05, "run.duration_s": 0.06}
 
 
 def stress(folder, settings, limit, **options):
