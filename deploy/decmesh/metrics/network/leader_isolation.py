@@ -10,6 +10,7 @@ also be unable to reach each other. The evidence is therefore the outcome of the
 3. If no election is decided within the gap, the former leader counts as the winner.
 """
 
+from collections import Counter
 from typing import NamedTuple
 
 import numpy as np
@@ -52,17 +53,18 @@ def isolated_boards(run: Trajectory, epochs: Epochs, gap: range) -> IsolatedBoar
 def _of_quorum(
     run: Trajectory, candidates: Integers, wins: Flags, is_isolated: Flags
 ) -> IsolatedBoards | None:
-    """Prefer an isolated majority to its winners. `candidates` and `wins` are (elections, N)."""
+    """Prefer the most frequent isolated majority to the winners. The first two are (E, N)."""
     is_voter = ~np.isin(np.arange(len(run.joints)), list(run.scenario.sockets))
     needed = majority(int(is_voter.sum()))
-    has_won, has_elected = np.zeros_like(is_voter), np.zeros_like(is_voter)
+    has_won, majorities = np.zeros_like(is_voter), Counter[tuple[int, ...]]()
     for board in np.flatnonzero(wins.any(axis=0)):
         votes = (candidates[wins[:, board]] == board) & is_voter
         has_won[board] = (votes.sum(axis=1) >= needed).any()
         votes &= is_isolated
-        has_elected |= votes[votes.sum(axis=1) >= needed].any(axis=0)
-    if has_elected.any():
-        return IsolatedBoards(np.flatnonzero(has_elected).tolist(), is_majority=True)
+        elected = votes[votes.sum(axis=1) >= needed]
+        majorities.update(tuple(np.flatnonzero(row).tolist()) for row in elected)
+    if majorities:
+        return IsolatedBoards([*majorities.most_common(1)[0][0]], is_majority=True)
     return _winners(has_won)
 
 
