@@ -130,3 +130,15 @@ def test_protocols_and_timers_give_the_tables_of_this_page_and_the_guide(capsys)
     guide = documented_rows("Never two leaders", CHAPTERS / "rounds.md")
     assert measured[:4] == [["100", *row[2:]] for row in guide]
     assert measured[4:] == [row[1:] for row in documented_rows(title)]
+
+
+def test_a_cut_chain_gives_the_shares_that_the_guide_states(tmp_path: Path) -> None:
+    command = command_of("A majority above a cut")
+    stated = re.search(
+        r"leader for (\d+) % of the run, and max-consensus for (\d+) %",
+        section(CHAPTERS / "rounds.md", "Never two leaders"),
+    )
+    for protocol, percent in zip(("quorum", "max-consensus"), stated.groups(), strict=True):
+        arguments = shlex.split(command.replace("quorum", protocol))[1:]
+        output = decmesh(*arguments, "--out", protocol, cwd=tmp_path).stdout
+        assert round(float(re.search(r"exactly one for (\S+) %", output)[1])) == int(percent)
