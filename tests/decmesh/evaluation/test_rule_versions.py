@@ -110,3 +110,14 @@ def test_a_row_without_failed_elections_is_repeated_only_if_they_are_requested()
     for change in ({"measured": ("failed_elections",)}, {"scenario": required}):
         with pytest.raises(KeyError):
             SCENARIO_RUNS.decode(task._replace(**change), entry)
+
+
+@pytest.mark.parametrize(("link", "is_kept"), [("ankle-knee", False), ("knee-hip", True)])
+def test_an_earlier_run_is_repeated_if_it_lost_a_link_fault(link, is_kept):
+    unplug = '{at_s=0.02, do="unplug", joint="ankle", duration_s=0.05}'
+    cut = f'{{at_s=0.03, do="cut", link="{link}", duration_s=0.01}}'
+    task = StudyTask(
+        0, load("paper", ["run.duration_s=0.1", f"event=[{unplug}, {cut}]"]), further=False
+    )
+    entry = SCENARIO_RUNS.task(task) | {RULES: 21, "lower_bounds": ""}
+    assert is_reused(SCENARIO_RUNS, task, entry) == is_kept
