@@ -11,6 +11,8 @@ Zenoh's QUIC listener completes one handshake at a time (eclipse-zenoh/zenoh#271
 abandons a handshake and its closing packet is lost, the listener is blocked until QUIC's idle
 timeout. Zenoh's own redialling causes this in an outage. A board therefore dials only a peer that
 has just answered a probe, and never abandons an attempt.
+
+A long lease is no remedy: such a link is still silent 10 s after an outage of 10 s.
 """
 
 from copy import deepcopy

@@ -2,6 +2,9 @@
 
 It is only recorded: neither the run nor a replay depends on it. Each report has all signals of its
 board, so a reader needs no earlier one. The limits keep it within a long frame.
+
+Signals need this report, because torque frames are hashed and log lines have a rate limit. Reports
+are numbered, so a reader can count the missing ones.
 """
 
 import re

@@ -8,6 +8,9 @@ all inputs are one lumped delay old.
 G_g is the gravity weight times the load stiffness, which is m g h of the supported mass. The load
 stiffness is either configured or computed from the data of the boards above. In the second case K_p
 can scale with it too (the paper's plug and play). The error eps is that of equation 9 (`error`).
+
+Servo and motor share their torque and rate limits, because anti-windup must know when the motor
+saturates.
 """
 
 from typing import NamedTuple
