@@ -1,4 +1,10 @@
-"""Bumpless transfer: a change of the servo's inputs causes no step in the torque (S31)."""
+"""Bumpless transfer: a change of the servo's inputs causes no step in the torque (S31).
+
+When a degraded state changes or ends, on the board or above it, the torque repeats that of the
+previous tick. The difference from the controller's torque then fades linearly. `holding` is too
+brief to count. An alert board treats a change of y in the same way, with the longer fade unless it
+is isolated or paused.
+"""
 
 FADE_S = 0.05
 SWITCH_FADE_S = 0.1
