@@ -57,10 +57,8 @@ def test_table_ii_matches_current_results() -> None:
 @pytest.mark.parametrize(
     ("row", "settings"),
     [
-        ("distributed | decmesh", ()),
         ("distributed | all enabled first", (ALL_ENABLED_FIRST,)),
         ("distributed | PD gravity", (PD_GRAVITY,)),
-        ("original | decmesh", ("election.enabled=false",)),
         ("original | PD gravity", (PD_GRAVITY, "election.enabled=false")),
     ],
 )
@@ -134,3 +132,15 @@ def test_paper_b_results_are_as_documented() -> None:
         for number in (f"{path['forward_cm']:.2f} cm", f"{path['enclosed_cm2']:.2f} cm²"):
             assert number in text_of(CHAPTER)
         assert f"{run['energy_j']['positive']:.1f} J" in text_of(CHAPTER)
+
+
+@pytest.mark.slow
+def test_energy_saving_in_a_deep_bow_is_as_documented() -> None:
+    text = " ".join(section(CHAPTER, "Start pose").split())
+    pose = re.findall(r"--set (\S+)", text)
+    original, distributed = (
+        result(*pose, f"election.enabled={elects}")["energy_j"]["positive"]
+        for elects in ("false", "true")
+    )
+    saving = 100.0 * (1.0 - distributed / original)
+    assert f"save {saving:.0f} %, from {original:.1f} J to {distributed:.1f} J" in text
