@@ -3,6 +3,7 @@
 It imports nothing from decmesh, and runs until it is killed. It prints `READY` once it has made its
 declarations. A recorder also prints the key and the hexadecimal payload of each frame, and
 `CONNECTED` whenever the plant's token appears, which happens again after each disconnection.
+It prints `DROPPABLE` for each frame that Zenoh may discard when a queue is full.
 """
 
 import signal
@@ -15,7 +16,7 @@ from threading import Thread
 
 import zenoh
 
-READY, CONNECTED = "ready", "connected"
+READY, CONNECTED, DROPPABLE = "ready", "connected", "droppable"
 PAUSE_S = 0.02
 SLOW_S = 0.0008
 """A slow tool's time per frame, which is far more than a robot at full speed leaves it."""
@@ -49,6 +50,8 @@ def repeat(action: Callable[[], object]) -> None:
 def record(connect: Connect, delay_s: float = 0.0) -> object:
     def on_frame(sample: zenoh.Sample) -> None:
         write(f"{sample.key_expr} {sample.payload.to_bytes().hex()}")
+        if sample.congestion_control != zenoh.CongestionControl.BLOCK:
+            write(DROPPABLE)
         if delay_s:
             time.sleep(delay_s)
 

@@ -84,7 +84,7 @@ class RunningTool:
 
     def __init__(self, tool: Tool, config: dict[str, Any], file: Path, stack: ExitStack) -> None:
         self.tool = tool
-        self.connections = 0
+        self.connections = self.droppable_frames = 0
         self.ticks: dict[str, set[int]] = defaultdict(set)
         """The ticks of the received frames, by key. `read` updates it."""
         self._is_ready, self._partial_line = False, ""
@@ -106,6 +106,7 @@ class RunningTool:
         for line in lines:
             self._is_ready |= line == tool_process.READY
             self.connections += line == tool_process.CONNECTED
+            self.droppable_frames += line == tool_process.DROPPABLE
             key, _, payload = line.partition(" ")
             for name in KINDS.keys() & key.split("/"):
                 self.ticks[key].add(decode(KINDS[name], bytes.fromhex(payload)).tick)
