@@ -83,6 +83,26 @@ def test_an_earlier_longer_gap_does_not_hide_an_open_one():
 
 
 @slow
+@pytest.mark.parametrize(
+    ("events", "status"),
+    [
+        ([cut(0.55), cut(2.2, 0.01, "j4-j5")], "inconclusive"),
+        (
+            [cut(0.55), "{at_s=0.4, do='loss', link='all', loss=0.3, duration_s=2.2}"],
+            "inconclusive",
+        ),
+        (["{at_s=0.55, do='loss', link='all', loss=1.0}", cut(2.2, 0.01)], "inconclusive"),
+        ([cut(0.55, 1.7, "all"), cut(2.2, 1)], "pass"),
+        ([cut(0.15, link="j4-j5"), cut(1.55, 2)], "pass"),
+    ],
+)
+def test_a_timed_fault_excuses_only_a_gap_that_it_may_explain(events, status):
+    run = chain(*events, duration_s=3)
+    assert "leaderless_ms" in lower_bounds(RunAnalysis(run))
+    assert result_of(run, FollowUpPolicy.NEVER).status == status
+
+
+@slow
 @pytest.mark.parametrize("duration_s", [0.7, 10])
 def test_a_fall_does_not_end_a_gap(duration_s):
     unplug = "event=[{at_s=0.55, do='unplug', joint='knee'}]"
