@@ -86,7 +86,8 @@ def test_an_advantage_in_time_or_traffic_names_its_failures():
     costs = [line for line in findings(hasty, careful) if " times " in line]
     assert hasty.failed > 0.0
     assert costs[0].startswith("with R = 1 and 2, max-consensus decides 2.0 times faster")
-    assert all(line.endswith(f"but fails {hasty.failed:.1%} of its elections") for line in costs)
+    both = f"{hasty.failed:.1%} and {careful.failed:.1%} of their elections fail"
+    assert all(line.endswith(both) for line in costs)
 
 
 def test_failed_elections_count_in_the_costs():
