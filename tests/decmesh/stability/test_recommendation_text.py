@@ -138,3 +138,7 @@ def test_the_study_runs_where_no_rounds_can_be_recommended(words, cause, tmp_pat
     rows = list(csv.DictReader((tmp_path / "study/runs.csv").read_text().splitlines()))
     assert len({row["election.rounds"] for row in rows}) > 1
     assert all(row["failed_elections"] for row in rows)
+
+
+def test_the_study_includes_the_rounds_of_the_robot():
+    assert "election.rounds=2,4,6,7,10 " in check("hysteresis link.loss=0.1 election.rounds=7")[2]
