@@ -80,7 +80,7 @@ def push_limits_n(plan, direction_deg):
 
 def compare_pushes(plan, direction_deg):
     """Return the planar limit, and whether that of two legs is within the tolerance of it."""
-    low_n, high_n = push_limits_n(plan._replace(settings=(ONE_LEG,)), direction_deg)
+    low_n, high_n = push_limits_n(plan._replace(settings=(*plan.settings, ONE_LEG)), direction_deg)
     takes_less = survives_push(plan, (1.0 - PUSH_TOLERANCE) * high_n, direction_deg)
     takes_more = survives_push(plan, (1.0 + PUSH_TOLERANCE) * low_n, direction_deg)
     return round(low_n), "lower" if not takes_less else "higher" if takes_more else "within 15 %"
@@ -88,13 +88,14 @@ def compare_pushes(plan, direction_deg):
 
 def measure_quiet(pool, options):
     for source, parts in product(options.sources, PARTS):
-        plan = Plan(source, PARTS[parts], duration_s=30.0)
+        plan = Plan(source, PARTS[parts], duration_s=30.0, settings=(*options.set,))
         pushes = pool.starmap(compare_pushes, [(plan, FORWARD_DEG), (plan, BACKWARD_DEG)])
         print(f"{source}, {parts}: {outcome(plan)}; forward and backward: {pushes}", flush=True)
 
 
 def measure_sideways(pool, options):
-    limits_n = pool.starmap(push_limits_n, [(Plan(name), RIGHT_DEG) for name in options.sources])
+    plans = [Plan(source, settings=(*options.set,)) for source in options.sources]
+    limits_n = pool.starmap(push_limits_n, [(plan, RIGHT_DEG) for plan in plans])
     for source, (low_n, high_n) in zip(options.sources, limits_n, strict=True):
         print(f"{source}: passes {low_n:.0f} N, fails at {high_n:.0f} N", flush=True)
 
