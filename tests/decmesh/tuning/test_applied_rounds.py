@@ -1,0 +1,31 @@
+"""The recommended rounds are refused if the period that they need destabilises the robot."""
+
+import pytest
+
+from decmesh.scenario.load import load
+from decmesh.stability.loss_rounds import loss_rounds
+from decmesh.stability.stability import stability
+from decmesh.tuning import applied_rounds
+
+FAST = "link.loss=0.15", "election.period_s=0.004"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("stable_up_to_ticks", "rounds"), [(100, 6), (4, None), (0, 6)])
+def test_only_a_period_that_causes_the_instability_is_refused(
+    stable_up_to_ticks, rounds, monkeypatch
+):
+    """A limit on the period replaces the analysis of stability, which has its own tests."""
+
+    def is_unstable(scenario):
+        return scenario.election.period_ticks > stable_up_to_ticks
+
+    monkeypatch.setattr(applied_rounds, "_is_unstable", is_unstable)
+    scenario = load("paper", FAST)
+    result = stability(scenario)
+    agreement = result.agreement._replace(under_loss=loss_rounds(scenario))
+    found = applied_rounds.applied_recommendation(
+        scenario, result._replace(agreement=agreement), lambda more: load("paper", [*FAST, *more])
+    )
+    assert found.rounds == rounds
+    assert ("the robot is not stable" in (found.obstacle or "")) == (rounds is None)
