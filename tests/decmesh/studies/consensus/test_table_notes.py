@@ -35,6 +35,17 @@ def test_all_warnings_fit_into_four_notes():
         assert words in text
 
 
+@pytest.mark.parametrize("protocol", ["max-consensus", "event-triggered"])
+def test_advised_options_stay_on_one_line_at_every_width(protocol):
+    results = [row(boards=5, loss=0.3, rounds=2, protocol=protocol)]
+    table = consensus_table(results)
+    advised = re.findall(r"use (--.*?)\.?$", "\n".join(legend_lines(results, table, 999)), re.M)
+    assert len(advised) == 2
+    for width in range(60, 121):
+        text = "\n".join(legend_lines(results, table, width))
+        assert all(options in text for options in advised), width
+
+
 def test_a_calm_table_has_only_the_clock_and_the_precision():
     clock, precision = legend_lines([row()], consensus_table([row()]))
     assert ("share a clock" in clock, "confidence" in precision) == (True, True)
