@@ -39,7 +39,8 @@ def test_all_warnings_fit_into_four_notes():
 def test_advised_options_stay_on_one_line_at_every_width(protocol):
     results = [row(boards=5, loss=0.3, rounds=2, protocol=protocol)]
     table = consensus_table(results)
-    advised = re.findall(r"use (--.*?)\.?$", "\n".join(legend_lines(results, table, 999)), re.M)
+    unwrapped = "\n".join(legend_lines(results, table, 999))
+    advised = re.findall(r"use (--.*?)\.?$", unwrapped, re.MULTILINE)
     assert len(advised) == 2
     for width in range(60, 121):
         text = "\n".join(legend_lines(results, table, width))
