@@ -40,8 +40,9 @@ class Session:
 
         return self._session.declare_subscriber(key, receive)
 
-    def declare_publisher(self, key):
-        return Link(self._session.declare_publisher(key))
+    def declare_publisher(self, key, **options):
+        publisher = self._session.declare_publisher(key, **options)
+        return Link(publisher) if "/link/" in key else publisher
 
 
 class Link:
