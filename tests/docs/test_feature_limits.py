@@ -223,6 +223,7 @@ def test_a_plant_without_a_lockstep_pace_rejects_the_command(command):
 @pytest.mark.parametrize(("feature", "command"), [row for row in COMMANDS if row[0] != RUNNING])
 def test_a_command_rejects_the_feature(feature, command, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COLUMNS", "1000")  # A line break inside the message would hide a pattern.
     (tmp_path / "broadcast.toml").write_text(BROADCAST_ROBOT, encoding="utf-8")
     for pattern, *settings in COMMAND_FEATURES[feature]:
         arguments = shlex.split(ARGUMENTS.get(command, f"{command} paper"))
