@@ -22,9 +22,11 @@ ROWS = 200
 """Enough that no line scrolls out of view."""
 TIMEOUT_S = 300.0
 POLL_S = 0.05
-INHERITED = ("COLUMNS", "LINES", "NO_COLOR", "FORCE_COLOR", "TTY_COMPATIBLE", "TTY_INTERACTIVE")
-"""Variables that would override the terminal's own size and abilities."""
-IN_TERMINAL = "import os, sys; os.login_tty(0); os.execv(sys.executable, sys.argv[1:])"
+IN_TERMINAL = (
+    "import os, signal, sys; os.login_tty(0); signal.signal(signal.SIGHUP, signal.SIG_DFL);"
+    " os.execv(sys.executable, sys.argv[1:])"
+)
+"""Starts a command as a login does. Under `nohup`, it would otherwise outlive its terminal."""
 ESCAPE_AS_TEXT = re.compile(r"\\x1b\[|\\r|\[[0-9;?]+[mKAhl]")
 BAR = re.compile("[━╸╺\u2800-\u28ff]")
 """The characters of progress bars and spinners."""
@@ -59,12 +61,11 @@ class Screen:
         self.received = b""
         self._terminal, child = pty.openpty()
         fcntl.ioctl(child, termios.TIOCSWINSZ, struct.pack("HHHH", ROWS, columns, 0, 0))
-        environment = {key: value for key, value in os.environ.items() if key not in INHERITED}
         self.process = subprocess.Popen(
             [sys.executable, "-c", IN_TERMINAL, sys.executable, *map(str, arguments)],
             stdin=child,
             cwd=cwd,
-            env={**environment, "TERM": "xterm-256color", "PYTHONIOENCODING": "utf-8"},
+            env={**os.environ, "TERM": "xterm-256color", "PYTHONIOENCODING": "utf-8"},
         )
         os.close(child)
 

@@ -55,7 +55,6 @@ def test_a_bar_moves_during_a_run_whose_output_is_discarded(tmp_path: Path) -> N
     body = """
 import contextlib, io, time
 from decmesh.work_count import count_ticks
-signal.signal(signal.SIGINT, signal.default_int_handler)  # A background job ignores it.
 with progress("work", 100) as work, work.local_run(100):
     with contextlib.redirect_stderr(io.StringIO()), contextlib.suppress(KeyboardInterrupt):
         count_ticks(42)
