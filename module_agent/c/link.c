@@ -163,7 +163,7 @@ static refusal_t check(const link_t *link, const link_frame_t *said, bool out_of
     if (incarnation <= 0 || incarnation < link->incarnation) return REFUSED_INCARNATION;
     if (tick % SENDER_PERIOD(link) != 0) return REFUSED_TICK;
     if (!IS_REALTIME(link->file) && next != NO_TICK) {
-        if (tick < next - 1 || tick > next - 1 + EARLY_TICKS_MAX) return REFUSED_TICK;
+        if (tick < next - 2 || tick > next - 1 + EARLY_TICKS_MAX) return REFUSED_TICK;
     }
     return out_of_range || said->candidate >= link->file->boards ? REFUSED_RANGE : FINE;
 }
@@ -199,7 +199,7 @@ static int64_t put(link_t *link, const heard_t *heard, refusal_t refusal, bool o
         return NO_TICK;
     }
     int64_t tick = heard->said.tick;
-    bool again = !realtime && tick == link->heard_slot - 1;
+    bool again = !realtime && tick < link->heard_slot;
     if (again || !keep(link, heard)) return tick;
     uint32_t rivals = 0, oldest = link->waiting_count;
     for (uint32_t i = link->waiting_count; i-- > 0;) {

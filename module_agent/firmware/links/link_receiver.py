@@ -159,7 +159,7 @@ class TickBuffer(LinkInput[Message]):
         frame = self.read(payload)
         if frame is None:
             return NO_TICK
-        if frame.tick == self._consumed_tick:
+        if frame.tick <= self._consumed_tick:
             return frame.tick  # A retransmission, e.g. after a reconnection, is not an error.
         self._waiting[frame.tick, frame.incarnation] = frame, payload
         if len(self._waiting) > EARLY_FRAMES_MAX:
@@ -176,7 +176,7 @@ class TickBuffer(LinkInput[Message]):
 
     def check_tick(self, tick: int) -> None:
         """Raise `ProtocolError` if the tick is in the past or too far ahead."""
-        if tick < self._consumed_tick:
+        if tick < self._consumed_tick - 1:
             raise ProtocolError(Reason.TICK, f"tick {tick} is past")
         if tick > self._consumed_tick + EARLY_TICKS_MAX and self._consumed_tick != NO_TICK:
             raise ProtocolError(Reason.TICK, f"tick {tick} is far ahead")
