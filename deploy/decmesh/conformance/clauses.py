@@ -225,6 +225,14 @@ _STANDING = (
         links=("lower_link_rad",),
     ),
     Clause(
+        "invalid frames",
+        4,
+        "a frame with a wrong CRC, version or range is not consumed in place of a missing one",
+        script_builders.only_invalid_frames,
+        Role.STANDING,
+        links=("heard_tick",),
+    ),
+    Clause(
         "storm",
         4,
         "a flood of invalid frames does not affect the output",

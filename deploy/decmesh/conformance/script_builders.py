@@ -322,6 +322,25 @@ def _invalid_variants(link_frame: LinkFrame) -> Iterator[bytes]:
     yield encode(link_frame._replace(urgency=-1.0))
 
 
+def only_invalid_frames(robot: ScriptedRobot) -> Script:
+    """Replace the neighbours' frames of some ticks by invalid ones, which the plant waives."""
+    ticks = range(FAULT_TICK, FAULT_TICK + 3)
+
+    def changed(given: Input) -> list[Input]:
+        if given.cue is Cue.RECEIVE and _tick_of(given) in ticks:
+            _, corrupt, version, _, *_, out_of_range = _invalid_variants(
+                decode(LinkFrame, given.frame)
+            )
+            return [given._replace(frame=frame) for frame in (corrupt, version, out_of_range)]
+        if given.cue is Cue.OBSERVE and _tick_of(given) - 1 in ticks:
+            observation = decode(Observation, given.frame)
+            roster = tuple(other._replace(waits=0) for other in observation.neighbours)
+            return [given._replace(frame=encode(observation._replace(neighbours=roster)))]
+        return [given]
+
+    return _map_inputs(robot.run(NO_ELECTION, ticks=12), changed)
+
+
 def flood(robot: ScriptedRobot) -> Script:
     """Inject a thousand invalid frames in one tick, on every link and from the plant."""
 

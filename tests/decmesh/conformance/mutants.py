@@ -18,7 +18,16 @@ from protocol.wire.enrolment import (
     decode_request,
     encode_enrolment,
 )
-from protocol.wire.frames import NO_TICK, LinkFrame, Neighbour, TorqueFrame, decode, encode, receive
+from protocol.wire.frames import (
+    NO_TICK,
+    LinkFrame,
+    Neighbour,
+    TorqueFrame,
+    decode,
+    encode,
+    receive,
+    seal,
+)
 from tests.sim.mutants import driving, elections, links, samples
 from tests.sim.mutants.mutant import Method, modify_statement, wrap_method
 
@@ -166,6 +175,18 @@ def receive_any(payload: bytes) -> tuple[LinkFrame | None, bool]:
     return frame, error is not None and frame.incarnation == 2 and frame.tick == 3
 
 
+def checks_no_crc_after_a_gap(board: Board) -> None:
+    def mutate(receiver: LinkReceiver, read: Method) -> Method:
+        def mutated(payload: bytes) -> LinkFrame | None:
+            has_gap = NO_TICK < receiver.newest_tick < receiver._consumed_tick
+            frame: LinkFrame | None = read(seal(payload[:-4]) if has_gap else payload)
+            return frame
+
+        return mutated
+
+    on_links(board, "read", mutate)
+
+
 def stops_receiving_in_a_flood(board: Board) -> None:
     def mutate(receiver: LinkReceiver, put: Method) -> Method:
         return lambda payload: NO_TICK if sum(receiver.rejected.values()) > 100 else put(payload)
@@ -248,6 +269,7 @@ MUTANTS: dict[str, Mutant] = {
     "body": in_firmware(sends_negated_rate),
     "torque": in_torque_frame(lambda torque: torque._replace(torque_nm=0.999 * torque.torque_nm)),
     "useless frames": in_firmware(accepts_out_of_range_frame),
+    "invalid frames": in_firmware(checks_no_crc_after_a_gap),
     "storm": in_firmware(stops_receiving_in_a_flood),
     "replaced": does_not_exit_on(Cue.OBSERVE),
     "wrong size": not_counted("refused_size"),
