@@ -10,6 +10,7 @@ excite the slow sideways mode even in a symmetric robot.
    is stable if its motion settles, and not stable if it grows or falls.
 3. A level sway is no evidence in that time. A quiet copy therefore stands in for a robot with
    noise, biases or friction that has passed the short test.
+4. Host boards stand in for chips with the built-in firmware, unless a chip comes near an overrun.
 """
 
 from collections.abc import Callable
@@ -55,6 +56,8 @@ REST_RAD = radians(0.03)
 POSTURE_RAD = radians(1.0)
 """A knee that still bends makes the body less stable. The short test therefore lasts `LONG_S` if a
 joint's mean angle differs by more than this between the last two thirds."""
+EMULATED_S, CHIP_LOAD_MAX = 0.25, 0.8
+"""The time in which the load of the chips is measured, and the largest one that is safe."""
 
 
 class _ShortResult(NamedTuple):
@@ -68,7 +71,7 @@ class SidewaysTest:
 
     def __init__(self, scenario: Scenario, custom: CustomParts = SANDBOXED) -> None:
         self._scenario, self._custom = scenario, custom
-        self._pushed = pushed = pushed_sideways(scenario)
+        self._pushed = pushed = _on_host_boards(pushed_sideways(scenario), custom)
         self._push_tick = pushed.events[-1].tick
         self._title = (
             f"in a test with sideways pushes of {push_force_n(scenario):g} N for {PUSH_S:g} s"
@@ -148,6 +151,21 @@ class SidewaysTest:
     def _sways_rad(self, run: Trajectory) -> Floats:
         """Return the peak-to-peak sideways lean in each third of the time since the last push."""
         return peak_to_peak(sideways_lean_rad(run, np.arange(self._push_tick, run.ticks)), 3)
+
+
+def _on_host_boards(scenario: Scenario, custom: CustomParts) -> Scenario:
+    """Replace the chips that run the built-in firmware. Without overruns, the motion stays."""
+    if scenario.rig.firmware or not any(board.has_mailbox_firmware for board in scenario.boards):
+        return scenario
+    start = Simulation(scenario, custom).until(max(1, round(EMULATED_S / scenario.run.tick_s)))
+    loads = [chip.load_max for chip in start.mcu.values()]
+    if start.lost.faults or max(loads, default=1.0) > CHIP_LOAD_MAX:
+        return scenario
+    boards = tuple(
+        structs.replace(board, mcu=None) if board.has_mailbox_firmware else board
+        for board in scenario.boards
+    )
+    return structs.replace(scenario, boards=boards)
 
 
 def _without_creep(sway: Sway) -> Sway:
