@@ -115,3 +115,17 @@ def test_the_gate_fails_a_robot_that_falls_or_would_tip_over(tmp_path: Path) -> 
     assert matches(OUTPUTS[f"ROBOT=paper {GATE}"], gate.stdout), gate.stdout
     assert "requirement fell == 0 is violated" in gate.stdout
     assert "the foot needed" in gate.stdout
+
+
+@pytest.mark.parametrize("page", [EXAMPLES / "README.md", ROOT / "deploy/docs/survive.md"])
+def test_a_page_prints_only_the_folder_of_the_examples(page: Path, tmp_path: Path) -> None:
+    """The package's path can have further entries, such as the import hook of a clone."""
+    (tmp_path / "deploy" / "examples").mkdir(parents=True)
+    code = re.findall(r"python -c (['\"])(.*?deploy\.examples.*?)\1", text_of(page))[0][1]
+    printed = subprocess.check_output(
+        [sys.executable, "-c", code],
+        cwd=tmp_path,
+        env=os.environ | {"PYTHONPATH": str(ROOT)},
+        text=True,
+    )
+    assert printed == f"{EXAMPLES}\n"
