@@ -98,6 +98,52 @@ def test_another_protocol_is_promised_rounds_only_with_enough_repeats(protocol):
     assert ("repeats" in text, "quorum" in text) == (protocol != "quorum", protocol == "quorum")
 
 
+def remedy(*results):
+    return lower_bound_note(results).partition(" use ")[2]
+
+
+def unfinished(parameters, **options):
+    """Return a row of event-triggered without agreement. At 30 % loss, it needs 6 repeats."""
+    return row_of([1, None], [None] * 2, protocol=f"event-triggered{parameters}", **options)
+
+
+@pytest.mark.parametrize(
+    ("parameters", "rounds", "bus", "expected"),
+    [
+        ("", 4, "can", "--protocol event-triggered/repeats=6 and more --rounds"),
+        ("/repeats=5", 4, "none", r"--protocol event-triggered/repeats=6 --rounds \d+"),
+        ("/repeats=6", 4, "none", r"--rounds \d+"),
+        ("/repeats=9", 4, "can", "more --rounds"),
+        ("/repeats=5", 200, "none", "--protocol event-triggered/repeats=6"),
+        (
+            "/threshold_rad=0.1",
+            200,
+            "can",
+            "--protocol event-triggered/threshold_rad=0.1/repeats=6",
+        ),
+        ("/repeats=9", 200, "none", ""),
+    ],
+)
+def test_the_remedy_names_only_what_is_too_low(parameters, rounds, bus, expected):
+    assert re.fullmatch(expected, remedy(unfinished(parameters, rounds=rounds, bus=bus)))
+
+
+def test_the_remedy_of_a_comparison_omits_a_protocol_with_enough_repeats():
+    results = (unfinished(f"/repeats={repeats}", rounds=200) for repeats in (1, 2, 9))
+    assert remedy(*results) == "--protocol event-triggered/repeats=6"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("repeats", [1, 9, 20])
+def test_the_remedy_removes_the_bounds_of_event_triggered(repeats):
+    network, protocol = ("line", 5, 0.25), f"event-triggered/repeats={repeats}"
+    words = remedy(row(*network, protocol=protocol)).split()
+    options = dict(zip(words[::2], words[1::2], strict=True))
+    assert ("--protocol" in options) == (repeats == 1)
+    protocol, rounds = options.get("--protocol", protocol), int(options["--rounds"])
+    assert lower_bound_note([row(*network, protocol=protocol, rounds=rounds)]) is None
+
+
 def test_shared_settings_move_into_the_title_before_a_column_is_dropped():
     found = [row(loss=0.3), row(loss=0.3, protocol="event-triggered")]
     wide, narrow = consensus_table(found, 200), consensus_table(found)
