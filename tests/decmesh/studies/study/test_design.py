@@ -113,3 +113,23 @@ def test_samples_and_seeds_count_against_the_run_limit():
 def test_values_other_than_numbers_and_strings_are_stored_as_text():
     texts = ["[1, true]", "{a=1}", "nan", "2025-01-01", "9" * 30]
     assert [cell_of(text) for text in [".5", "'a'", *texts]] == [0.5, "a", *texts]
+
+
+@pytest.mark.parametrize("samples", [None, 3])
+@pytest.mark.parametrize(
+    ("joined", "expected"),
+    [
+        ("a=1,2,3 b=4,5,6", ["a"]),
+        ("a=x,x,y b=4,12,20", ["b"]),
+        ("a=1,1.0,2 b=4,12,20", ["b"]),
+        ("a=x,x,y b=4,12,4", ["a", "b"]),
+    ],
+)
+def test_the_axes_keep_joined_points_apart(
+    joined: str, expected: list[str], samples: int | None
+) -> None:
+    given = [parse_vary(joined), parse_vary("c=0:1" if samples else "c=0:1:0.5")]
+    keys = axes(given, in_samples=samples is not None)
+    assert keys == [*expected, "c"]
+    places = {tuple(cell_of(point[key]) for key in keys) for point in points(given, samples)}
+    assert len(places) == 9
