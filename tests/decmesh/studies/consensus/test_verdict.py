@@ -8,7 +8,7 @@ from decmesh.studies.consensus.case import Epoch
 from decmesh.studies.consensus.network import BatchResult, run_batch, split_into_batches
 from decmesh.studies.consensus.rates import mean_of, rate_of
 from decmesh.studies.consensus.run import rows
-from decmesh.studies.consensus.verdict import NO_FINDING, summary_lines
+from decmesh.studies.consensus.verdict import NO_FINDING, UNEQUAL_ROUNDS, summary_lines
 from tests.decmesh.studies.consensus.test_comparison import case, row
 from tests.decmesh.studies.consensus.timed_cases import timed_row
 from tests.decmesh.studies.without_figures import without_figures
@@ -76,6 +76,33 @@ def test_a_real_difference_is_found_at_the_largest_r_that_shows_it(plain):
     results = [drawn(plain, random, *key, 200, share) for key, share in shares.items()]
     expected = f"with R = 4, a fails less often than b: 0.0% against {results[3].failed:.1%}"
     assert findings(*results)[0] == expected
+
+
+def rate_findings(plain, *contenders):
+    """Return the findings on contenders with equal costs, each as (protocol, R, failures)."""
+    costs = {"mean_decision_ms": plain.mean_decision_ms, "mean_bytes": plain.mean_bytes}
+    results = (drawn(plain, Random(1), name, r, 200, share) for name, r, share in contenders)
+    return [line.partition(":")[0] for line in findings(*(r._replace(**costs) for r in results))]
+
+
+def test_more_rounds_earn_no_credit(plain):
+    assert rate_findings(plain, ("a", 8, 0.0), ("b", 4, 0.5)) == [UNEQUAL_ROUNDS]
+    assert rate_findings(plain, ("a", 8, 0.0), ("b", 4, 0.0)) == [NO_FINDING]
+    assert rate_findings(plain, ("a", 4, 0.0), ("b", 8, 0.5)) == [
+        "with R = 4 and 8, a fails less often than b",
+        "with R = 4 and 8, a has several winners less often than b",
+    ]
+
+
+def test_a_quorum_is_credited_for_its_guarantee_with_any_rounds(plain):
+    assert rate_findings(plain, ("quorum", 8, 0.0), ("b", 4, 0.5)) == [
+        "with R = 8 and 4, quorum has several winners less often than b"
+    ]
+
+
+def test_a_contender_with_more_rounds_hides_no_difference_between_the_others(plain):
+    found = rate_findings(plain, ("a", 8, 0.0), ("b", 4, 0.2), ("c", 4, 0.8))
+    assert found[0] == "with R = 4, b fails less often than c"
 
 
 def test_an_advantage_in_time_or_traffic_names_its_failures():
