@@ -1,10 +1,13 @@
 """Predictions about the elections agree with runs of the firmware."""
 
+import json
+
 import pytest
 
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
-from decmesh.stability.agreement import agreement
+from decmesh.stability.agreement import agreement, is_worst_loss_brief
+from tests.commands import decmesh
 
 FAST = ["election.period_s=0.02", "run.duration_s=2"]
 
@@ -66,3 +69,34 @@ def test_a_realtime_round_absorbs_one_period_of_delay():
         return agreement(load("paper", ["run.mode=realtime", f"link.delay_ms={delay_ms}"]))[0]
 
     assert (needed(2), needed(3)) == (2, 4)
+
+
+def loss_events(*changes):
+    events = (f'{{at_s={at_s}, do="faults", link="all", loss={loss}}}' for at_s, loss in changes)
+    return f"event=[{', '.join(events)}]"
+
+
+@pytest.mark.parametrize(
+    ("changes", "is_brief"),
+    [
+        ([], False),
+        ([(1, 0.9)], False),
+        ([(1, 0.9), (1.099, 0)], True),
+        ([(1, 0.9), (1.1, 0)], False),
+        ([(1, 0.9), (1.01, 0.5)], False),
+        ([(0, 0.1), (1, 0.9), (1.01, 0.1)], True),
+        ([(1, 0.9), (1.01, 0), (2, 0.9), (2.01, 0)], True),
+        ([(1, 0.9), (1.01, 0), (2, 0.9), (3, 0)], False),
+    ],
+)
+def test_a_loss_is_brief_if_it_always_halves_within_a_period(changes, is_brief):
+    assert is_worst_loss_brief(load("paper", [loss_events(*changes)])) == is_brief
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("end_s", "is_printed"), [(1.01, False), (3, True)])
+def test_only_a_lasting_loss_gets_a_printed_share_and_json_has_both(end_s, is_printed):
+    command = "check", "paper", "--set", loss_events((1, 0.9), (end_s, 0))
+    assert ("% of epochs" in decmesh(*command).stdout) == is_printed
+    report = json.loads(decmesh(*command, "--json").stdout)
+    assert report["loop"]["agreement"]["several_winners"] > 0.5
