@@ -2,6 +2,7 @@
 
 import json
 import re
+import sys
 from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree as ET
@@ -11,11 +12,12 @@ from typer.testing import CliRunner
 
 from decmesh.cli.application import app
 from decmesh.conformance import script_builders
-from decmesh.conformance.clauses import CLAUSES, Clause, run_clause
+from decmesh.conformance.clauses import CLAUSES, Clause, Role, run_clause
 from decmesh.conformance.comparison import ClauseResult, Verdict, check_clause
 from decmesh.conformance.harness import run_script
 from decmesh.conformance.script_builders import ScriptedRobot
 from decmesh.launch.programs import program_command
+from deploy.boards import hip_board
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.system.external_boards import BUILT_IN, SMALLEST
@@ -94,6 +96,32 @@ def test_smallest_board_fails_clauses_beyond_its_role(
     verdict = run_one_clause(SMALLEST, clause, "hip", tmp_path)
     assert verdict.result is ClauseResult.FAILED
     assert re.search(reason, verdict.detail)
+
+
+@pytest.mark.parametrize(
+    ("check", "replacement", "result"),
+    [
+        (" or zlib.crc32(payload[:-4]) != crc_of(payload)", "", ClauseResult.FAILED),
+        (
+            "(version, number) == (VERSION, KINDS[kind])",
+            "number == KINDS[kind]",
+            ClauseResult.FAILED,
+        ),
+        ("not self.is_in_range(frame) or ", "", ClauseResult.FAILED),
+        ("VERSION = 3", "VERSION = 3", ClauseResult.PASSED),
+    ],
+    ids=["no crc", "no version", "no range", "unchanged"],
+)
+def test_a_standing_board_must_check_crc_version_and_range(
+    check: str, replacement: str, result: ClauseResult, tmp_path: Path
+) -> None:
+    source = Path(hip_board.__file__).read_text()
+    assert source.count(check) == 1
+    (program := tmp_path / "edited_board.py").write_text(source.replace(check, replacement))
+    clause = next(clause for clause in CLAUSES if clause.name == "invalid frames")
+    verdict = run_one_clause([sys.executable, str(program), "{board}"], clause, "hip", tmp_path)
+    assert (clause.role, verdict.result) == (Role.STANDING, result), verdict.detail
+    assert ("heard_tick" in verdict.detail) == (result is ClauseResult.FAILED)
 
 
 def test_error_output_of_a_failing_program_is_quoted() -> None:

@@ -4,7 +4,7 @@ Scripts are built for the requested joint of the scenario in which the board wil
 short, faults are injected as early as possible.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import cached_property
 from math import nan
 
@@ -302,24 +302,26 @@ def invalid_frames(robot: ScriptedRobot) -> Script:
         if given.cue is not Cue.RECEIVE:
             return [given]
         link_frame = decode(LinkFrame, given.frame)._replace(incarnation=2)
-        invalid = _invalid_variants(link_frame) if link_frame.tick == FAULT_TICK else ()
+        invalid = _invalid_variants(link_frame).values() if link_frame.tick == FAULT_TICK else ()
         return [given._replace(frame=frame) for frame in (encode(link_frame), *invalid)]
 
     return _map_inputs(robot.run(ticks=24), inject)
 
 
-def _invalid_variants(link_frame: LinkFrame) -> Iterator[bytes]:
-    """Yield frames with altered data and one or two defects, of which the first counts."""
+def _invalid_variants(link_frame: LinkFrame) -> dict[str, bytes]:
+    """Return frames with altered data and one or two defects, by the first, which counts."""
     link_frame = link_frame._replace(lower_link_rad=link_frame.lower_link_rad + 1.0)
     frame = encode(link_frame)
-    yield frame[:4]
-    yield frame[:-1] + bytes([frame[-1] ^ 1])
-    yield seal(frame[:1] + bytes([VERSION + 1]) + frame[2:-4])
-    yield seal(frame[:2] + b"\x03" + frame[3:-4])
-    yield encode(link_frame._replace(run_id=link_frame.run_id ^ 1, incarnation=1))
-    yield encode(link_frame._replace(incarnation=1, tick=link_frame.tick - 9))
-    yield encode(link_frame._replace(tick=link_frame.tick - 9, urgency=-1.0))
-    yield encode(link_frame._replace(urgency=-1.0))
+    return {
+        "size": frame[:4],
+        "crc": frame[:-1] + bytes([frame[-1] ^ 1]),
+        "version": seal(frame[:1] + bytes([VERSION + 1]) + frame[2:-4]),
+        "kind": seal(frame[:2] + b"\x03" + frame[3:-4]),
+        "run": encode(link_frame._replace(run_id=link_frame.run_id ^ 1, incarnation=1)),
+        "incarnation": encode(link_frame._replace(incarnation=1, tick=link_frame.tick - 9)),
+        "tick": encode(link_frame._replace(tick=link_frame.tick - 9, urgency=-1.0)),
+        "range": encode(link_frame._replace(urgency=-1.0)),
+    }
 
 
 def only_invalid_frames(robot: ScriptedRobot) -> Script:
@@ -328,10 +330,8 @@ def only_invalid_frames(robot: ScriptedRobot) -> Script:
 
     def changed(given: Input) -> list[Input]:
         if given.cue is Cue.RECEIVE and _tick_of(given) in ticks:
-            _, corrupt, version, _, *_, out_of_range = _invalid_variants(
-                decode(LinkFrame, given.frame)
-            )
-            return [given._replace(frame=frame) for frame in (corrupt, version, out_of_range)]
+            invalid = _invalid_variants(decode(LinkFrame, given.frame))
+            return [given._replace(frame=invalid[defect]) for defect in ("crc", "version", "range")]
         if given.cue is Cue.OBSERVE and _tick_of(given) - 1 in ticks:
             observation = decode(Observation, given.frame)
             roster = tuple(other._replace(waits=0) for other in observation.neighbours)
