@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from protocol.wire.frames import LinkFrame, Observation, TorqueFrame, decode
+from protocol.wire.signals import Signals
 from tests.system import tool_process
 from tests.system.background import start_decmesh
 from tests.system.rig import POLL_S_MAX, TIMEOUT_S, eventually
@@ -29,7 +30,7 @@ PLANT = 0
 RETRY = {"period_init_ms": 50, "period_max_ms": 50}
 RECEIVE_BUFFER_BYTES = 131_072
 """For a suspended tool. The kernel could otherwise grow its buffer to hold a whole run."""
-KINDS = {"observation": Observation, "torque": TorqueFrame, "link": LinkFrame}
+KINDS = {"observation": Observation, "torque": TorqueFrame, "link": LinkFrame, "signals": Signals}
 
 
 class Tool(NamedTuple):

@@ -13,6 +13,7 @@ from decmesh.recording.trajectory import Trajectory
 from protocol.robot.scenario import Scenario
 from protocol.wire import keys
 from protocol.wire.control_requests import PACE_MAX, RESUME, PaceOrder
+from protocol.wire.signals import Signals
 from tests.commands import decmesh
 from tests.system.rig import Process, eventually, status_of
 from tests.system.tools import PLANT, RunningTool, Tool, wait_while_progressing
@@ -40,6 +41,8 @@ def streams(scenario: Scenario, tool: Tool) -> list[Stream]:
         found.append(Stream(keys.observation(rig, joint), PLANT, (board,)))
         if tool.port == PLANT or tool.port - 1 in (board, *scenario.adjacency[board]):
             found.append(Stream(keys.torque(rig, joint), 1 + board, (board,)))
+            if board in scenario.signal_boards:
+                found.append(Stream(keys.report(rig, joint, Signals), 1 + board, (board,)))
             found += [
                 Stream(keys.link(rig, joint, joints[other]), 1 + board, (board, other))
                 for other in set(scenario.adjacency[board]) - scenario.sockets
@@ -80,11 +83,11 @@ class WatchedRun:
         self.process, self.scenario, self.folder, self._stack = process, scenario, folder, stack
         self.tools: list[RunningTool] = []
         status_of(rig)
-        self._rig = rig
+        self.rig = rig
         self.client = stack.enter_context(ControlClient(find_rig(rig)))
 
     def start_tools(self, tools: Sequence[Tool]) -> None:
-        printed = json.loads(decmesh("status", "--zenoh-config", "--rig", self._rig).stdout)
+        printed = json.loads(decmesh("status", "--zenoh-config", "--rig", self.rig).stdout)
         for number, tool in enumerate(tools):
             config = tool.config(printed, 1 + len(self.scenario.joints))
             file = self.folder.with_name(f"{self.folder.name}-tool{number}.json")
