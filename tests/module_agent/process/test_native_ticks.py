@@ -5,6 +5,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from copy import deepcopy
 from functools import cache, partial
+from math import inf
 from pathlib import Path
 from random import Random
 from types import SimpleNamespace
@@ -16,6 +17,7 @@ import pytest
 from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
 from module_agent.assembly import build_board
+from module_agent.firmware import stalls
 from module_agent.firmware.board_in_c import C_AVAILABLE
 from module_agent.firmware.config import board_config
 from module_agent.firmware.timing import SPAN_NS_MAX
@@ -217,6 +219,8 @@ def compare(seed: int, *, threaded: bool = False) -> Counter[str]:
 
     with (
         patch.object(lockstep, "CHECK_INTERVAL_S", 0.1 if threaded else 0.001),
+        # If the host stalls, only the loop that is then running would retransmit.
+        patch.object(stalls, "STALL_AFTER_S", inf),
         patch.object(lockstep, "run_block", counted),
         ThreadPoolExecutor(1) as network_thread,
     ):
