@@ -1,10 +1,12 @@
 """The frames that boards reject on a faultless network because a board joins or leaves.
 
-- A board whose link comes up or goes down retransmits its last two ticks on all its links. Each
-  receiver may be past the older one, and rejects it (`tick`).
 - A joining board rejects the frames that its neighbours sent before its first tick (`tick`). Their
   number depends on its start-up time, so it is taken from the board's first report of that counter.
 - A leaving board may have sent a frame of a tick that it did not complete (`incarnation`).
+- A board whose link comes up or goes down retransmits its last two ticks on all its links. A
+  built-in receiver does not count a repeat of its last two consumed frames. An external board may
+  count the older one (`tick`), as do the boards in recordings up to 0.15.0. Each retransmission
+  therefore explains one rejection per receiver.
 
 No other reason, and no larger number, is explained by a reconnection.
 """
