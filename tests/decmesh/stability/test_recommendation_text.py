@@ -71,6 +71,7 @@ def test_lossless_links_get_no_answer():
         f"{LOSSY} body.legs=2 {QUORUM}",
         f"{BURSTS} failsafe.mode=basic {QUORUM}",
         f"chain body.modules=5 link.loss=0.15 {BUS} bus.every_ticks=2 election.rounds=5",
+        f"chain body.modules=12 link.loss=0.01 {QUORUM} {GOSSIP}",
         f"ring link.loss=0.15 {GOSSIP}",
         f"add-module link.loss=0.15 {QUORUM} election.rounds=6",
     ],

@@ -3,6 +3,7 @@
 import json
 import os
 import random
+from itertools import pairwise, product
 
 import pytest
 from scipy.stats import binom
@@ -14,13 +15,19 @@ from decmesh.scenario.uses import INSPECT
 from decmesh.stability.loss_rounds import loss_rounds
 from decmesh.stability.recommended_rounds import recommendation
 from decmesh.stability.rounds import round_advice
+from decmesh.stability.rounds_study import study_arguments
+from protocol.robot.election_protocols import BUILT_IN_PROTOCOLS
 from tests.commands import decmesh
 
 ROBOTS = int(os.environ.get("DECMESH_ROUNDS_ROBOTS", "4"))
 PROTOCOLS = "max-consensus", "quorum", "max-consensus", "quorum", "event-triggered"
 ELECTIONS, START_ELECTIONS = 2000, 3
 """The first elections are omitted, because timers that gossip listen first."""
+LONG_ELECTIONS = 500
 FALSE_ALARMS = 1e-4
+SHORT, LONG = (2, 5), (12, 20)
+"""Ranges of modules. The rounds of a long chain can exceed the default period."""
+QUORUM_WITH_GOSSIP = "election.protocol=quorum", "election.timer=gossip"
 
 
 def robot(settings):
@@ -32,9 +39,9 @@ def recommended(settings):
     return recommendation(scenario, loss_rounds(scenario), round_advice(scenario).rounds_needed)
 
 
-def random_settings(seed):
+def random_settings(seed, sizes):
     draw, protocol = random.Random(seed), PROTOCOLS[seed % len(PROTOCOLS)]
-    modules, timer = draw.randint(2, 5), draw.choice(["plant", "plant", "gossip", "free"])
+    modules, timer = draw.randint(*sizes), draw.choice(["plant", "plant", "gossip", "free"])
     networks = [
         [],
         ["link.delay_ms=1"],
@@ -64,13 +71,49 @@ def failed_elections(settings, rounds, count):
     return failed
 
 
+def assert_reaches_the_goal(settings, elections):
+    advice = recommended(settings)
+    advised = [*settings, *advice.overrides]
+    assert robot(advised).election.rounds == advice.rounds  # The run below has its own period.
+    failed = failed_elections(advised, advice.rounds, elections)
+    assert failed.sum() <= binom.isf(FALSE_ALARMS, len(failed), 1e-3), settings
+
+
 @pytest.mark.quick_cases(0)
 @pytest.mark.parametrize("seed", range(ROBOTS))
 def test_a_random_robot_reaches_the_goal_with_the_recommendation(seed):
-    settings = random_settings(seed)
-    advice = recommended(settings)
-    failed = failed_elections([*settings, *advice.overrides], advice.rounds, ELECTIONS)
-    assert failed.sum() <= binom.isf(FALSE_ALARMS, len(failed), 1e-3), settings
+    assert_reaches_the_goal(random_settings(seed, SHORT), ELECTIONS)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(ROBOTS))
+def test_a_random_long_chain_reaches_the_goal_with_the_recommendation(seed):
+    assert_reaches_the_goal(random_settings(seed, LONG), LONG_ELECTIONS)
+
+
+@pytest.mark.slow
+def test_twelve_modules_with_a_quorum_and_gossip_reach_the_goal():
+    settings = ["body.modules=12", "link.loss=0.01", *QUORUM_WITH_GOSSIP]
+    assert_reaches_the_goal(settings, LONG_ELECTIONS)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("modules", [12, 13, 24])
+def test_a_long_chain_accepts_the_recommendation_for_every_protocol_and_timer(modules):
+    for protocol, timer in product(BUILT_IN_PROTOCOLS, ("plant", "gossip", "free")):
+        election = f"election.protocol={protocol}", f"election.timer={timer}"
+        settings = [f"body.modules={modules}", "link.loss=0.05", "link.delay_ms=1", *election]
+        advice = recommended(settings)
+        assert robot([*settings, *advice.overrides]).election.rounds == advice.rounds, settings
+
+
+def test_a_long_wireless_chain_accepts_every_point_of_its_study():
+    settings = ["body.modules=20", "election.medium=wireless"]
+    arguments = study_arguments(robot(settings), settings, None)
+    key, counts = arguments[arguments.index("--vary") + 1].split("=")
+    stated = [value for option, value in pairwise(arguments) if option == "--set"]
+    accepted = [robot([*stated, f"{key}={count}"]).election.rounds for count in counts.split(",")]
+    assert max(accepted) > 100
 
 
 @pytest.mark.slow

@@ -1,9 +1,10 @@
-"""The recommended rounds are refused if the period that they need destabilises the robot."""
+"""The recommended rounds are withheld if they destabilise the robot or make it invalid."""
 
 import pytest
 
 from decmesh.scenario.load import load
 from decmesh.stability.loss_rounds import loss_rounds
+from decmesh.stability.recommendation_text import NO_ROUNDS, recommendation_lines
 from decmesh.stability.stability import stability
 from decmesh.tuning import applied_rounds
 
@@ -29,3 +30,22 @@ def test_only_a_period_that_causes_the_instability_is_refused(
     )
     assert found.rounds == rounds
     assert ("the robot is not stable" in (found.obstacle or "")) == (rounds is None)
+
+
+@pytest.mark.slow
+def test_rejected_rounds_are_reported_with_their_number_and_the_error():
+    def with_fixed_period(overrides):
+        return load("paper", [*FAST, *overrides, FAST[1]])
+
+    scenario = load("paper", FAST)
+    result = stability(scenario)
+    agreement = result.agreement._replace(under_loss=loss_rounds(scenario))
+    found = applied_rounds.applied_recommendation(
+        scenario, result._replace(agreement=agreement), with_fixed_period
+    )
+    result = result._replace(agreement=agreement._replace(recommended=found))
+    (line,) = recommendation_lines(scenario, result, "paper")
+    assert (found.rounds, found.overrides) == (None, ())
+    assert NO_ROUNDS not in line
+    assert "election.rounds=6" in line
+    assert "must be shorter" in line.partition("rejects")[2]
