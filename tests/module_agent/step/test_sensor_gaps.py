@@ -1,0 +1,56 @@
+"""The template `minimal` bridges a short gap in a sensor's readings."""
+
+import json
+import re
+
+import pytest
+
+from tests.commands import decmesh
+from tests.module_agent.step.projects import _cache, needs_compiler, project  # noqa: F401
+
+# ruff: noqa: F811 - the fixture is imported
+
+pytestmark = [pytest.mark.slow, needs_compiler]
+
+
+def run_with_gap(folder, joint, sensor, at_s=0.95):
+    """Return the exit code and the summary of a run in which a sensor is off for 5 ms."""
+    gap = f'joint="{joint}", sensor="{sensor}", fault="off", duration_s=0.005'
+    event = f'event=[{{at_s={at_s}, do="sensor", {gap}}}]'
+    options = "--twin", "--no-mcap", "--duration", "2", "--set", event, "--out", folder / "run"
+    done = decmesh("run", folder / "robot.toml", *options)
+    return done.returncode, json.loads((folder / "run/summary.json").read_text())
+
+
+@pytest.mark.parametrize(("joint", "sensor"), [("hip", "imu"), ("knee", "encoder")])
+def test_one_leg_keeps_finite_torques(project, joint, sensor):
+    code, summary = run_with_gap(project, joint, sensor)
+    assert (code, summary["degraded"], summary["verdicts"]) == (0, [], [])
+
+
+def test_a_gap_in_an_election_fails_only_that_election(project):
+    """The board sends nothing during the gap, so no vote passes it."""
+    code, summary = run_with_gap(project, "knee", "encoder", at_s=0.998)
+    (verdict,) = summary["verdicts"]
+    assert (code, summary["degraded"], verdict["kind"]) == (0, [], "failed-elections")
+    assert "1 of 20" in verdict["message"]
+
+
+@pytest.mark.parametrize(
+    ("joint", "sensor"), [("left_hip", "imu"), ("right_hip", "roll"), ("left_knee", "encoder")]
+)
+def test_two_legs_keep_finite_torques(tmp_path, joint, sensor):
+    pytest.importorskip("mujoco")
+    assert decmesh("firmware", tmp_path, "--template", "minimal", "--legs", "2").returncode == 0
+    code, summary = run_with_gap(tmp_path, joint, sensor)
+    assert (code, summary["degraded"], summary["verdicts"]) == (0, [], [])
+
+
+def test_a_board_without_the_check_is_reported_with_its_first_non_finite_torque(project):
+    source = project / "board.c"
+    unchecked, count = re.subn(r"if \(!isfinite.*", "if (0)", source.read_text())
+    assert count == 1
+    source.write_text(unchecked)
+    _, summary = run_with_gap(project, "hip", "imu")
+    messages = [each["message"] for each in summary["verdicts"]]
+    assert any(re.match(r"hip .*non-finite.*first.* 0\.95", each) for each in messages), messages
