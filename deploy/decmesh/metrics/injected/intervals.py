@@ -1,12 +1,13 @@
-"""Sets of ticks, as ascending lists of disjoint intervals."""
+"""Sets of ticks, as ascending lists of disjoint intervals, and an index for overlapping ones."""
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from operator import itemgetter
-from typing import NamedTuple
+from typing import Generic, NamedTuple, TypeVar
 
 NEVER = 2**62
 """The end tick of an interval that no recorded event ends."""
+Entry = TypeVar("Entry")
 
 
 class Interval(NamedTuple):
@@ -14,6 +15,35 @@ class Interval(NamedTuple):
 
     first_tick: int
     end_tick: int
+
+
+class IntervalIndex(Generic[Entry]):
+    """Finds the entries at some ticks, among entries whose intervals may overlap each other.
+
+    Entries are grouped by length, within a factor of two, and sorted by their start. The longest
+    length of a group bounds how early a match can start, so one long entry slows no search.
+    """
+
+    def __init__(
+        self, entries: Iterable[Entry], interval: Callable[[Entry], tuple[int, int]]
+    ) -> None:
+        """`interval` returns the first and the end tick of an entry."""
+        self._entries = list(entries)
+        self._groups: dict[int, list[tuple[int, int, int]]] = {}
+        for place, (first, end) in enumerate(map(interval, self._entries)):
+            length_max = 1 << int(end - first).bit_length()
+            self._groups.setdefault(length_max, []).append((first, end, place))
+        for group in self._groups.values():
+            group.sort()
+
+    def during(self, first_tick: int, end_tick: int) -> list[Entry]:
+        """Return the entries that end after `first_tick` and start before `end_tick`, as given."""
+        places: list[int] = []
+        for length_max, group in self._groups.items():
+            start = bisect_left(group, int(first_tick) - length_max, key=itemgetter(0))
+            stop = bisect_left(group, end_tick, start, key=itemgetter(0))
+            places += (place for _, end, place in group[start:stop] if end > first_tick)
+        return [self._entries[place] for place in sorted(places)]
 
 
 def overlapping(intervals: Sequence[tuple[object, ...]], first_tick: int, end_tick: int) -> slice:
