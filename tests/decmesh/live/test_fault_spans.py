@@ -1,5 +1,9 @@
 """The faults and events that the page gets stay few with a long link trace."""
 
+from collections import Counter
+from functools import partial
+from random import Random
+
 import msgspec
 import pytest
 
@@ -15,6 +19,7 @@ from protocol.robot.events import Push
 from tests.decmesh.live.spools import get, growing_timeline, random_faults
 from tests.decmesh.recordings import read_back
 from tests.decmesh.spools import native_spool
+from tests.work import lines_run
 
 FAULTS = (
     'event=[{at_s=0.105, do="faults", link="knee-hip", loss=0.3, duration_s=0.04},'
@@ -59,6 +64,63 @@ def test_a_running_robot_lists_the_faults_and_outages_of_its_recording():
         "ankle-knee cut",
         "all links: outage in the trace",
     ]
+
+
+KINDS = [
+    'do="cut", link="all"',
+    'do="cut", link="knee"',
+    'do="cut", link="knee-hip", one_way=true',
+    'do="faults", link="ankle-knee", loss=0.3',
+    'do="faults", link="all", delay_ms=2',
+    'do="unplug", joint="knee"',
+    'do="sensor", joint="hip", fault="stuck"',
+    'do="sensor", joint="hip", fault="off"',
+    'do="motor", joint="ankle", fault="weak", share=0.9',
+    'do="push", segment="trunk", force_n=1',
+]
+
+
+def faulty(events, duration_s, *settings):
+    keys = f"run.duration_s={duration_s}", f"event=[{', '.join(events)}]"
+    return native_spool("paper", "unattended.how=braked", *keys, *settings)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(24))
+def test_dropping_old_commands_changes_no_fault(seed):
+    rng = Random(seed)
+    kinds = [*KINDS[:5], *KINDS[6:]]
+    starts_ms = [0, *(rng.randrange(400) for _ in range(14))]
+    events = [
+        f"{{at_s={at_ms / 1e3}, {rng.choice(kinds)}, duration_s={rng.choice([1, 2, 9, 30]) / 1e3}}}"
+        for at_ms in starts_ms
+    ]
+    events.append(f"{{at_s=0.05, {KINDS[5]}, duration_s=0.02, every_s=0.11, count=3}}")
+    initial = [[], ["link.duplicate=0.1"], ['link=[{link="knee-hip", loss=0.1}]']][seed % 3]
+    source = faulty(events, 0.45, *initial)
+    live, seen = LiveFaults(source.scenario), []
+    for event in events_of(source):
+        live.add([event])
+        seen.append(event)
+        for tick in (0, event[0] - 20):
+            whole = LiveFaults(source.scenario)
+            whole._drop_final = lambda _listed: None
+            whole.add(seen)
+            assert Counter(live.since(tick)) == Counter(whole.since(tick))
+    assert len(seen) > len(events)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", [KINDS[i] for i in (0, 5, 6, 8, 9)])
+def test_the_work_of_a_request_does_not_grow_with_past_faults(kind):
+    series = f"{{at_s=0, {kind}, duration_s=0.005, every_s=0.02, count=40}}"
+    source = faulty([series], 0.8, "link.loss=0.01")
+    live, events, work = LiveFaults(source.scenario), events_of(source), []
+    for tick in range(0, 800, 20):
+        live.add(each for each in events if tick <= max(each[0], 0) < tick + 20)
+        work.append(lines_run(partial(live.since, tick)))
+    assert len(live.since(0)) == 41
+    assert work[-1] < 1.2 * work[5]
 
 
 @pytest.mark.slow
