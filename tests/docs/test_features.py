@@ -309,8 +309,7 @@ def random_settings(rng: Random) -> list[str]:
 def test_any_combination_is_rejected_or_runs(seed, tmp_path) -> None:
     settings = random_settings(Random(seed))
     arguments = ["paper", *(f"--set={setting}" for setting in settings)]
-    # With two legs, `check` emulates the chips for its sideways test, which takes minutes.
-    check = decmesh("check", *arguments, cwd=tmp_path, timeout_s=850)
+    check = decmesh("check", *arguments, cwd=tmp_path, timeout_s=400)
     assert "Traceback" not in check.stderr, settings
     if check.returncode == 2:  # Each conflict has one line, with its key and a remedy.
         lines = [line for line in check.stderr.splitlines() if not line.startswith("importing")]
