@@ -11,6 +11,7 @@ excite the slow sideways mode even in a symmetric robot.
 3. A level sway is no evidence in that time. A quiet copy therefore stands in for a robot with
    noise, biases or friction that has passed the short test.
 4. Host boards stand in for chips with the built-in firmware, unless a chip comes near an overrun.
+   Only the first `EMULATED_S` are emulated for that, so a later overrun goes unnoticed.
 """
 
 from collections.abc import Callable

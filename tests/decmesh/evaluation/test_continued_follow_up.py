@@ -13,6 +13,7 @@ from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.recording.trajectory import Simulation
 from decmesh.scenario.load import load
 from decmesh.tabular import columns
+from tests.decmesh.emulation import needs_extensions
 
 REAL = str(Path(__file__).parents[3] / "deploy/examples/real.toml")
 UNPLUG = "event=[{{at_s=1.1, do='unplug', joint='knee'{}}}]"
@@ -40,28 +41,47 @@ def vars_of(record):
     return {name: v.tobytes() if hasattr(v, "tobytes") else repr(v) for name, v in values.items()}
 
 
+def outcome(scenario, monkeypatch):
+    """Return the result of a test with the runs that it judged, and the number of its repeats."""
+    runs, repeats, judged = [], [], follow_up_run._judged
+
+    def judge(own, longer, *others):
+        runs.extend(frozen(each.trajectory) for each in (own, longer))
+        return judged(own, longer, *others)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(durations, "FOLLOW_UP_S", 0.5)
+        patch.setattr(columns, "RESIDENT_BYTES_MAX", 4096)
+        patch.setattr(follow_up_run, "_judged", judge)
+        patch.setattr(follow_up_run, "Simulation", lambda *a: repeats.append(a) or Simulation(*a))
+        run = evaluate(scenario, Policy(FollowUpPolicy.TEST, raises=True))
+    assert runs
+    return (structs.asdict(run), runs), len(repeats)
+
+
+@needs_extensions
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "settings", "continues"), CASES)
 def test_a_continued_follow_up_equals_a_repeat(name, settings, continues, monkeypatch):
-    monkeypatch.setattr(durations, "FOLLOW_UP_S", 0.5)
-    monkeypatch.setattr(columns, "RESIDENT_BYTES_MAX", 4096)
-    scenario, judged = load(name, ["run.duration_s=1.207", *settings]), follow_up_run._judged
-
-    def outcome():
-        runs, repeats = [], []
-
-        def judge(own, longer, *others):
-            runs.extend(frozen(each.trajectory) for each in (own, longer))
-            return judged(own, longer, *others)
-
-        monkeypatch.setattr(follow_up_run, "_judged", judge)
-        monkeypatch.setattr(
-            follow_up_run, "Simulation", lambda *a: repeats.append(a) or Simulation(*a)
-        )
-        run = evaluate(scenario, Policy(FollowUpPolicy.TEST, raises=True))
-        assert runs
-        return (structs.asdict(run), runs), len(repeats)
-
-    found, repeats = outcome()
+    scenario = load(name, ["run.duration_s=1.207", *settings])
+    found, repeats = outcome(scenario, monkeypatch)
     monkeypatch.setattr(Simulation, "can_become", lambda *_: False)
-    assert outcome() == (found, 1)
+    assert outcome(scenario, monkeypatch) == (found, 1)
     assert repeats == (not continues)
+
+
+@needs_extensions
+def test_a_divergence_of_the_continued_run_does_not_count(monkeypatch):
+    """The energy check at the run's end may lower the bound, which a longer run would not have."""
+    scenario, lengthen, bodies = load("lossy", ["run.duration_s=1.207"]), Simulation.lengthen, []
+    healthy, repeats = outcome(scenario, monkeypatch)
+    assert repeats == 0
+
+    def with_lower_bound(simulation, longer):
+        lengthen(simulation, longer)
+        bodies.append(simulation.plant.body)
+        bodies[-1]._energy._minimum_j -= 1e6
+
+    monkeypatch.setattr(Simulation, "lengthen", with_lower_bound)
+    assert outcome(scenario, monkeypatch) == (healthy, 1)
+    assert [body.diverged for body in bodies] == [True]
