@@ -2,7 +2,8 @@
 
 Each seed is a faint dot, and the mean of a point has its confidence interval (`intervals`). With
 one or two keys, lines join the means, unless the values are categories. With more keys, or with
-sampled values, the points are plotted against each key in turn.
+sampled values, the points are plotted against each key in turn. Keys that change together share an
+axis or a legend, which names them all.
 
 If a run fell, a further panel shows the fall rate and its confidence interval. Values that omit
 runs, include a fall, lack an outage or are lower bounds have the same marks as in the table. As in
@@ -24,7 +25,7 @@ from matplotlib.text import Text
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.measures.names import measure_of
 from decmesh.metrics.measures.record import Kind
-from decmesh.plots.axis_labels import PERCENT, key_label, measure_label
+from decmesh.plots.axis_labels import PERCENT, measure_label
 from decmesh.plots.drawing import (
     INK,
     board_colour,
@@ -36,7 +37,7 @@ from decmesh.plots.drawing import (
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend, legend_entries
 from decmesh.plots.limit_lines import LIMIT_COLOUR, draw_limits, range_with_limits
-from decmesh.plots.text_size import folded, legend_columns, legend_rows
+from decmesh.plots.text_size import drawable, folded, legend_columns, legend_rows
 from decmesh.scenario.requirements import Requirement
 from decmesh.studies.fall_rate import FALLEN, LEFT_OUT, FallRate
 from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
@@ -70,7 +71,7 @@ SEED_DOTS: dict[str, Any] = {
     "alpha": 0.3,
 }
 COLUMNS_MAX = 4
-"""The largest number of keys that are plotted. Further keys appear only in the data files."""
+"""The largest number of keys that are plotted. The caption names the others."""
 DISTINCT_STYLES_MAX = 6
 """More lines than this are coloured along a gradient."""
 LABELS_MAX = 8
@@ -101,14 +102,18 @@ def study_figure(
     sampled: bool,
     scenario: str = "",
     note: str = "",
+    varied: Sequence[str] = (),
 ) -> list[Path]:
     """Draw all panels and return the files written. Raises OSError.
 
     `keys` is empty if only the seed varies. `sampled` indicates that the values were sampled
     instead of forming a grid. `scenario` is the name in the caption, and `note` ends it.
+    `varied` has all varied keys, including those that change together with one of `keys`.
     """
     with style.context(["default", STYLE]):
-        drawing = study_drawing(rows, keys, measured, sampled=sampled, scenario=scenario, note=note)
+        drawing = study_drawing(
+            rows, keys, measured, sampled=sampled, scenario=scenario, note=note, varied=varied
+        )
         return save_figure(drawing, stem)
 
 
@@ -120,11 +125,17 @@ def study_drawing(
     sampled: bool,
     scenario: str = "",
     note: str = "",
+    varied: Sequence[str] = (),
 ) -> Figure:
     """Draw all panels. The caller must have activated the plot style."""
     if FALLS not in measured and any(row["ending"] == FELL for row in rows):
         measured = [*measured, FALLS]
-    scales = [KeyScale(key, [*dict.fromkeys(row[key] for row in rows)]) for key in keys or [SEED]]
+    changing = [key for key in varied if len({row[key] for row in rows}) > 1]
+    others = [key for key in changing if key not in keys]
+    scales = [_key_scale(rows, key, others) for key in keys or [SEED]]
+    named = {key for scale in scales[:COLUMNS_MAX] for key in (scale.key, *scale.joined)}
+    if unnamed := [key for key in changing if key not in named]:
+        note = f"Also varied: {drawable(', '.join(unnamed))}. {note}"
     points = _points(rows, keys)
     seeds = max(map(len, points))
     if sampled or len(keys) not in (1, 2):  # One key is the axis, and a second one gives the lines.
@@ -134,6 +145,16 @@ def study_drawing(
     _grow_for_x_labels(figure)
     _add_caption(figure, f"{_caption(scenario, seeds, has_keys=bool(keys))} {note}")
     return figure
+
+
+def _key_scale(rows: Sequence[Row], key: str, others: Sequence[str]) -> KeyScale:
+    """Return the scale of a key, joined with those of `others` whose values it determines."""
+    joined = {}
+    for other in others:
+        values = {row[key]: row[other] for row in rows}
+        if all(values[row[key]] == row[other] for row in rows):
+            joined[other] = values
+    return KeyScale(key, [*dict.fromkeys(row[key] for row in rows)], joined=joined)
 
 
 def _grow_for_x_labels(figure: Figure) -> None:
@@ -206,7 +227,7 @@ def _add_series_legend(figure: Figure, series: KeyScale) -> None:
     handles, labels = legend_entries(figure.axes[0])
     available_in = WIDTH_IN - 2 * Y_AXIS_IN
     labels = [folded(label, NOTE_SIZE, available_in) for label in labels]
-    title = folded(str(key_label(series.key)), STYLE["font.size"], available_in)
+    title = folded(series.title, STYLE["font.size"], available_in)
     columns = legend_columns(labels, NOTE_SIZE, available_in)
     lines = 2 + legend_rows(labels, columns) + sum(text.count("\n") for text in (title, *labels))
     figure.set_figheight(figure.get_figheight() + NOTE_IN * lines)

@@ -1,6 +1,7 @@
 """The axis of a varied key in the figure of a study."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from types import MappingProxyType
 from typing import Any, NamedTuple
 
 from matplotlib.axes import Axes
@@ -30,6 +31,13 @@ class KeyScale(NamedTuple):
     """The distinct values, in the order of the study."""
     shift: float = 0.0
     """The distance of a series from the middle of each category."""
+    joined: Mapping[str, Mapping[Any, Any]] = MappingProxyType({})
+    """The keys that change together with this one, and their values at each of its values."""
+
+    @property
+    def title(self) -> str:
+        """The labels of the key and of the joined keys."""
+        return ", ".join(str(key_label(key)) for key in (self.key, *self.joined))
 
     @property
     def numeric(self) -> bool:
@@ -46,15 +54,13 @@ class KeyScale(NamedTuple):
         return float(value) if self.numeric else self.values.index(value) + self.shift
 
     def text(self, value: Any) -> str:
-        """Return a value in the unit of the key's label."""
-        if type(value) in (int, float):
-            return key_label(self.key).number(value)
-        return str(value).lower() if isinstance(value, bool) else drawable(str(value))
+        """Return a value and those of the joined keys, in the order and units of the title."""
+        others = (_value_text(key, values[value]) for key, values in self.joined.items())
+        return ", ".join((_value_text(self.key, value), *others))
 
     def label(self, axes: Axes, length_in: float) -> None:
         """Label the axis of a panel that is about `length_in` wide."""
-        label = key_label(self.key)
-        axes.set_xlabel(folded(drawable(str(label)), STYLE["axes.labelsize"], length_in))
+        axes.set_xlabel(folded(drawable(self.title), STYLE["axes.labelsize"], length_in))
         if not self.numeric:
             self._label_categories(axes, length_in)
             return
@@ -66,7 +72,23 @@ class KeyScale(NamedTuple):
         elif all(isinstance(value, int) for value in self.values):
             whole = MaxNLocator("auto", integer=True, min_n_ticks=1, steps=[1, 2, 5, 10])
             axes.xaxis.set_major_locator(whole)
-        label.format_ticks(axes.xaxis)
+        key_label(self.key).format_ticks(axes.xaxis)
+        if self.joined:
+            self._label_joined_numbers(axes, length_in)
+
+    def _label_joined_numbers(self, axes: Axes, length_in: float) -> None:
+        """Put ticks at the values whose labels fit. Joined keys have no value between them."""
+        values = sorted(self.values)
+        places = axes.xaxis.get_transform().transform(values)
+        widest_in = max(width_in(self.text(value), STYLE["xtick.labelsize"]) for value in values)
+        gap = (places[-1] - places[0]) * min(1.0, (widest_in + LINE_IN) / length_in)
+        shown = [0]
+        for index in range(1, len(values)):
+            if places[index] - places[shown[-1]] >= gap:
+                shown.append(index)
+        ticks = [values[index] for index in shown]
+        texts = [folded(self.text(tick), STYLE["xtick.labelsize"], length_in / 2) for tick in ticks]
+        axes.set_xticks(ticks, texts)
 
     def _label_categories(self, axes: Axes, length_in: float) -> None:
         texts = [self.text(value) for value in self.values]
@@ -83,3 +105,9 @@ class KeyScale(NamedTuple):
             turned = {"rotation": TILT_DEG, "ha": "right", "rotation_mode": "anchor"}
         axes.set_xticks(range(len(texts)), texts, **turned)
         axes.set_xlim(-0.5, len(texts) - 0.5)
+
+
+def _value_text(key: str, value: Any) -> str:
+    if type(value) in (int, float):
+        return key_label(key).number(value)
+    return str(value).lower() if isinstance(value, bool) else drawable(str(value))
