@@ -7,7 +7,7 @@ import pytest
 from decmesh.studies.consensus.case import Epoch
 from decmesh.studies.consensus.network import BatchResult, run_batch, split_into_batches
 from decmesh.studies.consensus.rates import mean_of, rate_of
-from decmesh.studies.consensus.run import rows
+from decmesh.studies.consensus.run import ConsensusRow, rows
 from decmesh.studies.consensus.verdict import NO_FINDING, UNEQUAL_ROUNDS, summary_lines
 from tests.decmesh.studies.consensus.test_comparison import case, row
 from tests.decmesh.studies.consensus.timed_cases import timed_row
@@ -115,6 +115,24 @@ def test_an_advantage_in_time_or_traffic_names_its_failures():
     assert costs[0].startswith("with R = 1 and 2, max-consensus decides 2.0 times faster")
     both = f"{hasty.failed:.1%} and {careful.failed:.1%} of their elections fail"
     assert all(line.endswith(both) for line in costs)
+
+
+@pytest.mark.parametrize(
+    ("failures", "expected"),
+    [
+        ((0.7, 0.0), ["slow fails less often", "fast decides 4.0 times faster"]),
+        ((0.0, 0.7), ["fast decides 4.0 times faster", "fast fails less often"]),
+    ],
+)
+def test_failures_come_first_if_the_faster_contender_has_more(
+    plain: ConsensusRow, failures: tuple[float, float], expected: list[str]
+) -> None:
+    results = (
+        drawn(plain, Random(1), name, 12, 200, share)._replace(mean_decision_ms=mean_of([ms] * 200))
+        for name, ms, share in zip(("fast", "slow"), (25.0, 100.0), failures, strict=True)
+    )
+    claims = [line.partition(" than ")[0] for line in findings(*results)[:2]]
+    assert claims == [f"with R = 12, {claim}" for claim in expected]
 
 
 def test_failed_elections_count_in_the_costs():
