@@ -99,29 +99,30 @@ def test_smallest_board_fails_clauses_beyond_its_role(
 
 
 @pytest.mark.parametrize(
-    ("check", "replacement", "result"),
+    ("check", "replacement", "defect"),
     [
-        (" or zlib.crc32(payload[:-4]) != crc_of(payload)", "", ClauseResult.FAILED),
+        (" or zlib.crc32(payload[:-4]) != crc_of(payload)", "", "a wrong CRC"),
         (
             "(version, number) == (VERSION, KINDS[kind])",
             "number == KINDS[kind]",
-            ClauseResult.FAILED,
+            "a wrong version",
         ),
-        ("not self.is_in_range(frame) or ", "", ClauseResult.FAILED),
-        ("VERSION = 3", "VERSION = 3", ClauseResult.PASSED),
+        ("not self.is_in_range(frame) or ", "", "an out-of-range value"),
+        ("VERSION = 3", "VERSION = 3", ""),
     ],
     ids=["no crc", "no version", "no range", "unchanged"],
 )
 def test_a_standing_board_must_check_crc_version_and_range(
-    check: str, replacement: str, result: ClauseResult, tmp_path: Path
+    check: str, replacement: str, defect: str, tmp_path: Path
 ) -> None:
     source = Path(hip_board.__file__).read_text()
     assert source.count(check) == 1
     (program := tmp_path / "edited_board.py").write_text(source.replace(check, replacement))
     clause = next(clause for clause in CLAUSES if clause.name == "invalid frames")
     verdict = run_one_clause([sys.executable, str(program), "{board}"], clause, "hip", tmp_path)
+    result = ClauseResult.FAILED if defect else ClauseResult.PASSED
     assert (clause.role, verdict.result) == (Role.STANDING, result), verdict.detail
-    assert ("heard_tick" in verdict.detail) == (result is ClauseResult.FAILED)
+    assert (f"consumed a frame with {defect} (heard_tick" in verdict.detail) == bool(defect)
 
 
 def test_error_output_of_a_failing_program_is_quoted() -> None:

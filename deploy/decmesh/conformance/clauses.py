@@ -4,8 +4,9 @@ Each clause compares only the fields that it covers, so one defect fails one cla
 of them. Clauses share a script where possible, because the program is started once per script.
 """
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from enum import StrEnum
+from types import MappingProxyType
 from typing import Any, NamedTuple
 
 from decmesh.conformance import script_builders
@@ -35,6 +36,7 @@ TICK_CUES = (Cue.RECEIVE, Cue.OBSERVE)
 BODY_FIELDS = LinkFrame._fields[LinkFrame._fields.index("sample_tick") : BODY_VALUES.stop]
 BOARD_SPECIFIC_FIELDS = ("boot", "former_run")
 """Fields of the enrolment request that legitimately differ between boards."""
+DEFECTS = {"crc": "a wrong CRC", "version": "a wrong version", "range": "an out-of-range value"}
 
 
 class Clause(NamedTuple):
@@ -64,6 +66,8 @@ class Clause(NamedTuple):
     """If true and the clause fails, all later clauses are skipped."""
     requires: tuple[str, ...] = ()
     """Names of the clauses whose failure causes this one to be skipped."""
+    causes: Mapping[Any, str] = MappingProxyType({})
+    """The error of the board that each of these wrong values reveals."""
 
     def values(self, reply: Reply) -> ReplyValues:
         """Extract the values that the clause compares from a reply. Raises `ProtocolError`."""
@@ -231,6 +235,10 @@ _STANDING = (
         script_builders.only_invalid_frames,
         Role.STANDING,
         links=("heard_tick",),
+        causes={
+            tick: f"the board consumed a frame with {DEFECTS[defect]}"
+            for tick, defect in script_builders.DEFECT_OF_TICK.items()
+        },
     ),
     Clause(
         "storm",

@@ -85,7 +85,7 @@ def check_clause(
         )
     actual_counts = clause.counter_values(script_run.replies)
     expected_counts = clause.counter_values([step.expected for step in script.steps])
-    detail = _difference(actual_counts, expected_counts, tolerance)
+    detail = _difference(clause, actual_counts, expected_counts, tolerance)
     return Verdict(clause, ClauseResult.FAILED if detail else ClauseResult.PASSED, detail)
 
 
@@ -100,18 +100,22 @@ def _reply_difference(clause: Clause, actual: Reply, expected: Reply, tolerance:
     if actual.reaction is not expected.reaction:
         return f"got {RESPONSES[actual.reaction]}, expected {RESPONSES[expected.reaction]}"
     try:
-        return _difference(clause.values(actual), clause.values(expected), tolerance)
+        return _difference(clause, clause.values(actual), clause.values(expected), tolerance)
     except ProtocolError as error:
         return f"invalid frame: {error}"
 
 
-def _difference(actual: ReplyValues, expected: ReplyValues, tolerance: float) -> str:
+def _difference(
+    clause: Clause, actual: ReplyValues, expected: ReplyValues, tolerance: float
+) -> str:
     for name, value in expected.items():
         if name not in actual:
             return f"{name} is missing, expected {value}"
         if not _same(actual[name], value, tolerance):
             lacking = missing_features(value, actual[name]) if name == "features" else None
-            return f"{name} is {actual[name]}, expected {value}" + f": {lacking}" * bool(lacking)
+            text = f"{name} is {actual[name]}, expected {value}" + f": {lacking}" * bool(lacking)
+            cause = clause.causes.get(actual[name]) if clause.causes else None
+            return f"{cause} ({text})" if cause else text
     return ""
 
 

@@ -38,6 +38,8 @@ UNPLUG_TICK, PLUG_TICK = 10, 12
 """Ticks in which a board is unplugged and plugged in again."""
 FAULT_TICK = 3
 """The tick in which invalid frames are injected."""
+DEFECT_OF_TICK = {3: "crc", 4: "crc", 6: "version", 7: "version", 9: "range", 10: "range"}
+"""The defect of the only frame of a tick. Each follows a valid frame once, and a gap once."""
 NAN_TICKS, NO_SAMPLE_TICKS, SILENT_TICK = range(5, 20), range(20, 58), 20
 """Ticks with NaN readings, ticks without body data, and the first tick without elections."""
 LATE_TICK, LOST_TICK = 2, 6
@@ -326,19 +328,18 @@ def _invalid_variants(link_frame: LinkFrame) -> dict[str, bytes]:
 
 def only_invalid_frames(robot: ScriptedRobot) -> Script:
     """Replace the neighbours' frames of some ticks by invalid ones, which the plant waives."""
-    ticks = range(FAULT_TICK, FAULT_TICK + 3)
 
     def changed(given: Input) -> list[Input]:
-        if given.cue is Cue.RECEIVE and _tick_of(given) in ticks:
+        if given.cue is Cue.RECEIVE and _tick_of(given) in DEFECT_OF_TICK:
             invalid = _invalid_variants(decode(LinkFrame, given.frame))
-            return [given._replace(frame=invalid[defect]) for defect in ("crc", "version", "range")]
-        if given.cue is Cue.OBSERVE and _tick_of(given) - 1 in ticks:
+            return [given._replace(frame=invalid[DEFECT_OF_TICK[_tick_of(given)]])]
+        if given.cue is Cue.OBSERVE and _tick_of(given) - 1 in DEFECT_OF_TICK:
             observation = decode(Observation, given.frame)
             roster = tuple(other._replace(waits=0) for other in observation.neighbours)
             return [given._replace(frame=encode(observation._replace(neighbours=roster)))]
         return [given]
 
-    return _map_inputs(robot.run(NO_ELECTION, ticks=12), changed)
+    return _map_inputs(robot.run(NO_ELECTION, ticks=16), changed)
 
 
 def flood(robot: ScriptedRobot) -> Script:
