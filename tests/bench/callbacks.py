@@ -1,8 +1,6 @@
 """In-process runs with a custom servo or a Python election rule, against a baseline checkout.
 
 A run includes its set-up, its warm-up ticks and its trajectory.
-
-The baseline of the goals is commit b96ceff, which runs custom code in the Python loop.
 """
 
 from functools import partial
@@ -13,8 +11,7 @@ from tests.bench.in_checkout import measure_in
 from tests.bench.registry import BASELINE, Contender, Figures, Group, Ratio, Settings
 from tests.bench.ticks import TICKS_PER_CPU_S
 
-GOALS = {"computed-torque": 10, "hysteresis": 15}
-"""The speed-up over a checkout that runs custom code on Python boards."""
+SCENARIOS = ("computed-torque", "hysteresis")
 FAULTS = """
 [[link]]
 link = "all"
@@ -38,14 +35,14 @@ VARIANTS = {"": "", ", with faults": FAULTS}
 def group(settings: Settings) -> Group:
     """Return the group that measures whole runs, without and with loss, a cut and a hot-plug."""
     contenders, ratios = [], []
-    for scenario, goal in GOALS.items():
+    for scenario in SCENARIOS:
         for suffix, tables in VARIANTS.items():
             name, text = scenario + suffix, f'extends = "{scenario}"\n{tables}'
             contenders.append(Contender(name, partial(_measure, settings, None, text)))
             if settings.baseline:
                 baseline = partial(_measure, settings, settings.baseline, text)
                 contenders.append(Contender(name + BASELINE, baseline))
-                label = f"{name}, of baseline (goal: {goal})"
+                label = f"{name}, of baseline"
                 ratios.append(Ratio(label, name, name + BASELINE, "trajectory_ticks_per_s"))
     return Group("callbacks", "custom code, ticks per second of CPU time", contenders, ratios)
 

@@ -1,7 +1,6 @@
 """The CPU time and memory of `check` and of the tutorial's claim, as commands and in a script.
 
-The goals are relative to release 0.11.0. A script competes with one busy loop per core, because
-BLAS threads waste time only on a busy host.
+A script competes with one busy loop per core, because BLAS threads waste time only on a busy host.
 """
 
 import os
@@ -16,7 +15,7 @@ from tests.bench.commands import Checkout, checkouts_of, children_cpu_s
 from tests.bench.in_checkout import ROOT
 from tests.bench.registry import BASELINE, Contender, Figures, Group, Ratio, Settings
 
-SPEED_GOAL, MEMORY_GOAL, SCRIPT_GOAL_S = 1.2, 1.05, 2
+SCRIPT_GOAL_S = 2
 CABLES = """extends = "small.toml"
 require = ["leader_max_ms <= 500"]
 run.duration_s = 2.0
@@ -44,8 +43,8 @@ def group(settings: Settings) -> Group:
             contenders.append(Contender(name + label, partial(_command, checkout, command)))
         pair = name, name + BASELINE
         ratios += [
-            Ratio(f"{name}, speed-up (goal: {SPEED_GOAL})", *pair, "cpu_s", inverted=True),
-            Ratio(f"{name}, memory (goal: at most {MEMORY_GOAL})", *pair, "peak_mb"),
+            Ratio(f"{name}, speed-up", *pair, "cpu_s", inverted=True),
+            Ratio(f"{name}, of baseline's memory", *pair, "peak_mb"),
         ]
     own = checkouts[""]
     (own.folder / "ten.toml").write_text(CHAIN)
@@ -62,12 +61,12 @@ def group(settings: Settings) -> Group:
 
 
 def verdicts_group(settings: Settings) -> Group:
-    """Return commands whose robots are not doubted. The baseline of their goal is 0.12.0."""
+    """Return commands whose robots are not doubted."""
     checkouts, contenders, ratios = checkouts_of(settings), [], []
     for name, command in UNDOUBTED.items():
         for label, checkout in checkouts.items():
             contenders.append(Contender(name + label, partial(_command, checkout, command)))
-        ratios.append(Ratio(f"{name}, CPU time (goal: at most 1)", name, name + BASELINE, "cpu_s"))
+        ratios.append(Ratio(f"{name}, of baseline's CPU time", name, name + BASELINE, "cpu_s"))
     return Group("undoubted", "Verdicts that need no repeat without faults", contenders, ratios)
 
 

@@ -1,7 +1,4 @@
-"""Wall time and peak memory of whole commands, interleaved with a baseline checkout.
-
-The baseline of the goals is commit 20d8dfe, which has no tick loop in C.
-"""
+"""Wall time and peak memory of whole commands, interleaved with a baseline checkout."""
 
 import os
 import re
@@ -35,12 +32,11 @@ from tests.bench.registry import (
 
 EXECUTABLE = Path(sys.executable).with_name("decmesh")
 TWIN, LIVE = "run paper --twin", "live run"
-TIMED = {TWIN: 1.6, "replay run": 1.4, "--help": 1.7, "paper": None}
-"""Each command with the speed-up that it should reach, if it has a goal."""
+TIMED = TWIN, "replay run", "--help", "paper"
 STUDY, TUNE, STRESS = "study paper --vary link.loss=0,0.1,0.2,0.3", "tune paper", "stress paper"
 WHOLE_BATCHES = f"{STUDY} --seeds 50", TUNE, STRESS
 SMALL_BATCHES = f"{STUDY} --seeds 5", f"{TUNE} --gains damping", f"{STRESS} --runs 60"
-BATCH_GOAL, STRESS_GOAL = 8, 10
+STRESS_GOAL = 10
 OUTPUTS = {
     "run": "run",
     "paper": "paper",
@@ -127,7 +123,7 @@ def times(settings: Settings) -> Group:
     """Time the short commands."""
     checkouts = checkouts_of(settings)
     contenders = [contender for command in TIMED for contender in _timed(command, checkouts)]
-    ratios = [_speed_up(command, BASELINE, goal) for command, goal in TIMED.items()]
+    ratios = [_speed_up(command, BASELINE) for command in TIMED]
     return Group("commands", "whole commands, s", contenders, ratios)
 
 
@@ -141,8 +137,8 @@ def batches(settings: Settings) -> Group:
         "whole commands with many runs, s",
         [*_timed(study, checkouts), *_timed(tune, checkouts), *_timed(stress, loops)],
         [
-            _speed_up(study, BASELINE, BATCH_GOAL),
-            _speed_up(tune, BASELINE, BATCH_GOAL),
+            _speed_up(study, BASELINE),
+            _speed_up(tune, BASELINE),
             _speed_up(stress, LOOP_OFF, STRESS_GOAL),
         ],
     )
@@ -155,7 +151,7 @@ def _timed(command: str, checkouts: dict[str, Checkout]) -> list[Contender]:
     ]
 
 
-def _speed_up(command: str, label: str, goal: float | None) -> Ratio:
+def _speed_up(command: str, label: str, goal: float | None = None) -> Ratio:
     name = f"{command}, speed-up over {label.removeprefix(', ')}"
     name += f" (goal: {goal})" if goal else ""
     return Ratio(name, command, command + label, "seconds", inverted=True)

@@ -1,7 +1,4 @@
-"""Multi-process decmesh against bare Zenoh with the same messages and no computation.
-
-The baseline of the goals is commit 20d8dfe, which has no tick loop in C.
-"""
+"""Multi-process decmesh against bare Zenoh with the same messages and no computation."""
 
 import sys
 from collections.abc import Callable, Iterator
@@ -139,6 +136,6 @@ def group(settings: Settings) -> Group:
                 ZENOH_TUNED.name,
                 "ticks_per_s",
             ),
-            Ratio("recorded, of baseline (goal: 1)", ON, baseline.name, "ticks_per_s"),
+            Ratio("recorded, of baseline", ON, baseline.name, "ticks_per_s"),
         ],
     )

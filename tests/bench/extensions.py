@@ -1,7 +1,4 @@
-"""The cost of the evidence that a motion settles: follow-ups by length, and the README's test.
-
-The baseline of the goals is release 0.6.0.
-"""
+"""The cost of the evidence that a motion settles: follow-ups by length, and the README's test."""
 
 import re
 from collections import Counter
@@ -18,7 +15,6 @@ from protocol.process.exit_codes import ExitCode
 from tests.bench.commands import Checkout, checkouts_of
 from tests.bench.registry import BASELINE, Contender, Figures, Group, Ratio, Settings
 
-GOAL = 1.2
 README, TEST = Path(__file__).parents[2] / "README.md", "test robot.toml"
 UNDECIDED = "whose follow-up did not decide"
 STAGES_S = [FOLLOW_UP_S * 2**doublings for doublings in range(DOUBLINGS + 1)]
@@ -32,7 +28,7 @@ def group(settings: Settings) -> Group:
         Contender(f"shipped scenarios {label}", partial(_count, label, settings.whole_batches))
         for label in (*map(_label, (0.0, *STAGES_S)), UNDECIDED)
     ]
-    ratio = Ratio(f"of baseline's CPU time (goal: at most {GOAL})", TEST, TEST + BASELINE, "cpu_s")
+    ratio = Ratio("of baseline's CPU time", TEST, TEST + BASELINE, "cpu_s")
     return Group("extensions", "Follow-ups until the motion settles", contenders, [ratio])
 
 

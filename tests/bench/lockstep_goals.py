@@ -1,4 +1,4 @@
-"""Recorded lockstep runs in separate processes, against bare Zenoh and against release 0.5.0."""
+"""Recorded lockstep runs in separate processes, against bare Zenoh and a baseline checkout."""
 
 from functools import partial
 
@@ -7,7 +7,7 @@ from tests.bench.registry import BASELINE, Contender, Group, Ratio, Settings
 from tests.bench.systems import ZENOH_TUNED, run_job
 
 BARE = "bare Zenoh, pinned"
-BARE_GOAL, BASELINE_GOAL = 0.80, 1.35
+BARE_GOAL = 0.80
 SCENARIOS = ("lossy", "ring", "biped")
 
 
@@ -25,6 +25,5 @@ def group(settings: Settings) -> Group:
         contenders.append(recorded(name))
         if settings.baseline:
             contenders.append(recorded(name, settings.baseline))
-            label = f"{name}, of baseline (goal: {BASELINE_GOAL:.2f})"
-            ratios.append(Ratio(label, name, name + BASELINE, "ticks_per_s"))
+            ratios.append(Ratio(f"{name}, of baseline", name, name + BASELINE, "ticks_per_s"))
     return Group("lockstep", "recorded runs, a process per board, ticks/s", contenders, ratios)

@@ -1,7 +1,7 @@
 """The CPU time of runs with a custom servo, and of commands that must not become slower.
 
-The goals are speed-ups over release 0.6.0. A measurement fails if its results differ from those of
-the first measurement of its workload, in either checkout.
+A measurement fails if its results differ from those of the first measurement of its workload, in
+either checkout.
 """
 
 import json
@@ -26,10 +26,9 @@ TICK_RUNS = 5
 
 
 class Workload(NamedTuple):
-    """A command, its goal, and a checksum of the results that it leaves in a folder."""
+    """A command, and a checksum of the results that it leaves in a folder."""
 
     command: str
-    goal: float
     checksum: Callable[[Path], int]
 
 
@@ -66,13 +65,13 @@ def _trials_crc(folder: Path) -> int:
 
 
 WORKLOADS = {
-    "computed-torque, recorded": Workload("run computed-torque --twin", 1.6, recording_crc),
-    "servo, recorded": Workload(f"run {TEMPLATE} --twin", 1.5, recording_crc),
-    "paper as processes": Workload("run paper", 1.0, hashes_crc),
-    "a study": Workload(STUDY, 1.0, _study_crc),
-    "a claim's trials": Workload(TRIALS, 1.0, _trials_crc),
+    "computed-torque, recorded": Workload("run computed-torque --twin", recording_crc),
+    "servo, recorded": Workload(f"run {TEMPLATE} --twin", recording_crc),
+    "paper as processes": Workload("run paper", hashes_crc),
+    "a study": Workload(STUDY, _study_crc),
+    "a claim's trials": Workload(TRIALS, _trials_crc),
 }
-TICKS, TICKS_GOAL = "servo, ticks", 1.6
+TICKS = "servo, ticks"
 
 
 def group(settings: Settings) -> Group:
@@ -87,10 +86,9 @@ def group(settings: Settings) -> Group:
     for label, checkout in checkouts.items():
         measure = partial(_ticks, checkout, roots[label])
         contenders.append(Contender(TICKS + label, partial(checked, expected, TICKS, measure)))
-    goals = {name: workload.goal for name, workload in WORKLOADS.items()} | {TICKS: TICKS_GOAL}
     ratios = [
-        Ratio(f"{name}, speed-up (goal: {goal})", name, name + BASELINE, "cpu_s", inverted=True)
-        for name, goal in goals.items()
+        Ratio(f"{name}, speed-up", name, name + BASELINE, "cpu_s", inverted=True)
+        for name in (*WORKLOADS, TICKS)
     ]
     return Group("own-code", "Custom servos and whole commands, CPU time", contenders, ratios)
 

@@ -10,26 +10,26 @@ from tests.bench.in_checkout import measure_in
 from tests.bench.registry import BASELINE, Contender, Group, Ratio, Settings
 
 STRIDE = 10
-"""Whole claims would take the baseline half an hour. Start-up and the own run are not shortened."""
+"""Whole claims would take too long. Start-up and the own run are not shortened."""
 FREE_FOOT = ["run.engine=mujoco", "failsafe.mode=fail-operational", "unattended.how=braked"]
 RING = ["network.spare_links=['ankle-hip']", "require=['leader_max_ms <= 500']"]
 ROBOTS = {
-    "ring": (4.0, [*FREE_FOOT, *RING, "tolerate.cut=1s"]),
-    "chain": (1.4, [*FREE_FOOT, "tolerate.cut=100ms"]),
+    "ring": [*FREE_FOOT, *RING, "tolerate.cut=1s"],
+    "chain": [*FREE_FOOT, "tolerate.cut=100ms"],
 }
-"""The goal for the speed-up over release 0.5.0, and the settings of `paper`."""
+"""The settings of `paper`."""
 
 
 def group(settings: Settings) -> Group:
     """Return each test, and its speed-up over the baseline if there is one."""
     contenders, ratios = [], []
-    for name, (goal, overrides) in ROBOTS.items():
+    for name, overrides in ROBOTS.items():
         job = "passing-test", "paper", STRIDE, *overrides
         contenders.append(Contender(name, partial(measure_in, None, *job)))
         if settings.baseline:
             baseline = partial(measure_in, settings.baseline, *job)
             contenders.append(Contender(name + BASELINE, baseline))
-            label = f"{name}, speed-up (goal: at least {goal:g})"
+            label = f"{name}, speed-up"
             ratios.append(Ratio(label, name, name + BASELINE, "cpu_s", inverted=True))
     return Group(
         "claims", f"A passing cut claim on a free foot, every {STRIDE}th run", contenders, ratios

@@ -2,8 +2,6 @@
 
 The figures of decmesh come from a run's `summary.json`, and all CPU times from `paced_cpu`. Shares
 refer to all scheduled periods and elections, so whatever a run did not complete counts as failed.
-
-The baseline of the goals is commit b96ceff.
 """
 
 import json
@@ -34,7 +32,7 @@ TIMES = ("observation_age_ms", "torque_age_ms", "decision_ms")
 HOG = [sys.executable, "-c", "while True: pass"]
 QUIET, BARE = f"{GOAL_HZ} Hz, quiet", f"{GOAL_HZ} Hz, bare Zenoh"
 RATIOS = (
-    Ratio("misses, of baseline (goal: at most 0.1)", QUIET, QUIET + BASELINE, MAIN),
+    Ratio("misses, of baseline", QUIET, QUIET + BASELINE, MAIN),
     Ratio("misses, points above bare Zenoh (aim: at most 1)", QUIET, BARE, MAIN, in_points=True),
     Ratio("CPU time, of bare Zenoh (goal: at most 1.5)", QUIET, BARE, CPU),
     Ratio("CPU time of baseline, of bare Zenoh", QUIET + BASELINE, BARE, CPU),

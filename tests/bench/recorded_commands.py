@@ -1,4 +1,4 @@
-"""Whole commands with all their files, as shares of the time that release 0.5.0 takes."""
+"""Whole commands with all their files, as shares of the time that a baseline checkout takes."""
 
 from functools import partial
 
@@ -7,7 +7,6 @@ from tests.bench.commands import Checkout, checkouts_of
 from tests.bench.registry import BASELINE, Contender, Figures, Group, Ratio, Settings
 
 PAPER, STEP_BOARDS = "paper", "two-legged step boards"
-GOALS = {PAPER: 0.75, STEP_BOARDS: 0.65}
 RUN_LEGS = "run legs/robot.toml --twin"
 
 
@@ -21,9 +20,8 @@ def group(settings: Settings) -> Group:
         for label, checkout in checkouts.items()
     ]
     ratios = []
-    for name, goal in GOALS.items() if settings.baseline else ():
-        label = f"{name}, of baseline's wall time (goal: at most {goal})"
-        ratios.append(Ratio(label, name, name + BASELINE, "seconds"))
+    for name in measures if settings.baseline else ():
+        ratios.append(Ratio(f"{name}, of baseline's wall time", name, name + BASELINE, "seconds"))
         ratios.append(Ratio(f"{name}, of baseline's CPU time", name, name + BASELINE, "cpu_s"))
     return Group("recorded", "whole commands with all their files, s", contenders, ratios)
 

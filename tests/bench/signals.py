@@ -1,7 +1,4 @@
-"""The CPU time per tick of a Python law, without signals and with four in every tick.
-
-The baseline of the first goal is release 0.7.0.
-"""
+"""The CPU time per tick of a Python law, without signals and with four in every tick."""
 
 from functools import partial
 from pathlib import Path
@@ -44,7 +41,7 @@ def group(settings: Settings) -> Group:
     for name in (BUILT_IN, WITHOUT) if settings.baseline else ():
         baseline = partial(_measure, settings, settings.baseline, name)
         contenders.append(Contender(name + BASELINE, baseline))
-        label = f"{name}, time of baseline (goal: at most 1)"
+        label = f"{name}, time of baseline"
         ratios.append(Ratio(label, name, name + BASELINE, FIGURE, inverted=True))
     return Group("signals", "named signals, ticks per second of CPU time", contenders, ratios)
 

@@ -2,8 +2,6 @@
 
 All run the paper's robot in-process on a CAN-FD bus. `group` steps every tick from Python, and
 `whole_runs` uses the tick loop in C.
-
-The baseline of the goals is commit b96ceff, which runs custom code in the Python loop.
 """
 
 import resource
@@ -35,8 +33,6 @@ from tests.bench.ticks import TICKS_PER_CPU_S
 IN_PYTHON, BUILT_IN_ELF = "Python boards", "built-in ELF"
 ON_HOST, ON_CHIP, INTERRUPTS = "minimal, host library", "minimal, ELF", "interrupts"
 CHIPS = "board.*.mcu.core=cortex-m4f"
-GOAL = 6
-"""The speed-up of `minimal` over a checkout that runs step boards in the Python loop."""
 
 
 def group(settings: Settings) -> Group:
@@ -75,8 +71,7 @@ def whole_runs(settings: Settings) -> Group:
         ratios.append(Ratio(f"{name}, of loop off", name, name + LOOP_OFF, figure))
         if settings.baseline:
             contenders.append(Contender(name + BASELINE, partial(measure, settings.baseline)))
-            label = f"{name}, of baseline (goal: {GOAL})"
-            ratios.append(Ratio(label, name, name + BASELINE, figure))
+            ratios.append(Ratio(f"{name}, of baseline", name, name + BASELINE, figure))
     return Group("libraries", "host libraries, ticks per second of CPU time", contenders, ratios)
 
 

@@ -1,14 +1,10 @@
-"""The CPU time of studies without a gate, whose runs end before the outcome of a fault is known.
-
-The baseline of the goals is release 0.4.0.
-"""
+"""The CPU time of studies without a gate, whose runs end before a fault's outcome is known."""
 
 from functools import partial
 
 from tests.bench.in_checkout import measure_in
 from tests.bench.registry import BASELINE, Contender, Group, Ratio, Settings
 
-GOAL = 1.1
 EVENTS = {
     "lasting loss": "event=[{at_s=0, do='loss', loss=0.2}]",
     "late loss": "event=[{at_s=9.5, do='loss', loss=0.2, duration_s=0.2}]",
@@ -24,6 +20,5 @@ def group(settings: Settings) -> Group:
         if settings.baseline:
             baseline = partial(measure_in, settings.baseline, *job)
             contenders.append(Contender(name + BASELINE, baseline))
-            label = f"{name}, of baseline (goal: at most {GOAL})"
-            ratios.append(Ratio(label, name, name + BASELINE, "cpu_s"))
+            ratios.append(Ratio(f"{name}, of baseline", name, name + BASELINE, "cpu_s"))
     return Group("study", f"Studies of {2 * seeds} runs without a gate", contenders, ratios)

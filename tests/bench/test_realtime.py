@@ -55,7 +55,7 @@ def test_ratios_name_their_goals() -> None:
     ]
     ratios = measure(quick._replace(contenders=contenders), 1, lambda _line: None).ratios
     assert {name: ratio.values for name, ratio in ratios.items()} == {
-        "misses, of baseline (goal: at most 0.1)": [0.04],
+        "misses, of baseline": [0.04],
         "misses, points above bare Zenoh (aim: at most 1)": [2.0],
         "CPU time, of bare Zenoh (goal: at most 1.5)": [1.25],
         "CPU time of baseline, of bare Zenoh": [2.5],

@@ -2,8 +2,6 @@
 
 A run includes its set-up and its warm-up ticks. MuJoCo computes only the body and a PD law: no
 sensors, delays, links or elections.
-
-The baseline of the goals is commit 20d8dfe, which has no tick loop in C.
 """
 
 import time
@@ -22,9 +20,9 @@ from tests.bench.registry import (
     Settings,
 )
 
-ENCODED, ENCODED_GOAL = "paper, frames encoded", 6
-GOALS = {"paper": 15, "lossy": 15, "hardware": 15, "can-fd": ENCODED_GOAL}
-"""The speed-up that each scenario should reach. The compact frames of `can-fd` must be encoded."""
+ENCODED = "paper, frames encoded"
+SCENARIOS = ("paper", "lossy", "hardware", "can-fd")
+"""The compact frames of `can-fd` must be encoded."""
 MUJOCO_ENGINES = {
     "MuJoCo RK4, PD loop in Python": "mujoco_rk4",
     "MuJoCo RK4, rollout": "MujocoRollout",
@@ -38,7 +36,7 @@ MUJOCO_TICKS_FACTOR = 10
 def group(settings: Settings) -> Group:
     """Return the group that measures whole runs on one core."""
     contenders, ratios = [], []
-    for name, goal in GOALS.items():
+    for name in SCENARIOS:
         job = "ticks", name, settings.ticks / TICKS_PER_CPU_S
         contenders += [
             Contender(name, partial(measure_in, None, *job)),
@@ -48,14 +46,12 @@ def group(settings: Settings) -> Group:
         if settings.baseline:
             baseline = partial(measure_in, settings.baseline, *job)
             contenders.append(Contender(name + BASELINE, baseline))
-            label = f"{name}, of baseline (goal: {goal})"
-            ratios.append(Ratio(label, name, name + BASELINE, "ticks_per_s"))
+            ratios.append(Ratio(f"{name}, of baseline", name, name + BASELINE, "ticks_per_s"))
             label = f"{name}, of baseline, both with the trajectory"
             ratios.append(Ratio(label, name, name + BASELINE, "trajectory_ticks_per_s"))
     job = "ticks", "paper", settings.ticks / TICKS_PER_CPU_S, "FRAMES"
     contenders.append(Contender(ENCODED, partial(measure_in, None, *job)))
-    label = f"{ENCODED}, of baseline (goal: {ENCODED_GOAL})"
-    ratios.append(Ratio(label, ENCODED, "paper" + BASELINE, "ticks_per_s"))
+    ratios.append(Ratio(f"{ENCODED}, of baseline", ENCODED, "paper" + BASELINE, "ticks_per_s"))
     ticks = MUJOCO_TICKS_FACTOR * settings.ticks
     for name, engine_name in MUJOCO_ENGINES.items():
         contenders.append(Contender(name, partial(_mujoco, engine_name, ticks)))

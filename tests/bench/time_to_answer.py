@@ -1,13 +1,12 @@
 """The CPU time of stress tests, until their first failures and in all, and of `measure consensus`.
 
 A whole test on a free foot or on two legs takes too long, so a seeded sample stands for it.
-
-The baseline of the goals is release 0.4.0.
 """
 
 import resource
 import subprocess
 import sys
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from math import ceil
@@ -19,7 +18,6 @@ import psutil
 from tests.bench.in_checkout import measure_in
 from tests.bench.registry import BASELINE, Contender, Figures, Group, Ratio, Settings
 
-STRESS_GOAL, CONSENSUS_GOAL = 1.15, 1.3
 SHOWN_ROWS = 0.8
 QUICK_RUNS = 150
 SAMPLES = {
@@ -35,21 +33,21 @@ def group(settings: Settings) -> Group:
     """Return each workload, and its speed-up over the baseline if there is one."""
     options = [] if settings.whole_batches else ["--runs", str(QUICK_RUNS)]
     factor = FULL_SAMPLE_FACTOR if settings.whole_batches else 1
-    workloads = {
-        "stress paper": (partial(_stress, options, typical=False), STRESS_GOAL),
-        "stress, typical parts": (partial(_stress, options, typical=True), STRESS_GOAL),
+    workloads: dict[str, Callable[[str | None], Figures]] = {
+        "stress paper": partial(_stress, options, typical=False),
+        "stress, typical parts": partial(_stress, options, typical=True),
         **{
-            f"sample, {name}": (partial(_sample, scenario, engine, factor * count), STRESS_GOAL)
+            f"sample, {name}": partial(_sample, scenario, engine, factor * count)
             for name, (scenario, engine, count) in SAMPLES.items()
         },
-        "measure consensus": (_consensus, CONSENSUS_GOAL),
+        "measure consensus": _consensus,
     }
     contenders, ratios = [], []
-    for name, (measure, goal) in workloads.items():
+    for name, measure in workloads.items():
         contenders.append(Contender(name, partial(measure, None)))
         if settings.baseline:
             contenders.append(Contender(name + BASELINE, partial(measure, settings.baseline)))
-            label = f"{name}, speed-up (goal: {goal})"
+            label = f"{name}, speed-up"
             ratios.append(Ratio(label, name, name + BASELINE, "cpu_s", inverted=True))
     return Group("answer", "Time to an answer", contenders, ratios)
 

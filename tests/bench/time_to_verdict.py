@@ -22,11 +22,11 @@ def group(settings: Settings) -> Group:
     ]
     if settings.baseline:
         contenders.append(Contender(PLAIN + BASELINE, partial(_with_mcap, checkouts[BASELINE])))
-        label = "run, of baseline's peak memory (goal: at most 1)"
+        label = "run, of baseline's peak memory"
         ratios.append(Ratio(label, PLAIN, PLAIN + BASELINE, "peak_mb"))
         earlier = NO_MCAP + BASELINE
         contenders.append(Contender(earlier, partial(_without_mcap, checkouts[BASELINE])))
-        label = "--no-mcap, speed-up over the baseline (goal: at least 1.1 over 0.13.0)"
+        label = "--no-mcap, speed-up over the baseline"
         ratios.append(Ratio(label, NO_MCAP, earlier, "seconds", inverted=True))
     return Group("verdict", "20 s of twenty modules in a terminal, s", contenders, ratios)
 

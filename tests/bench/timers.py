@@ -1,7 +1,7 @@
 """The speed of the native loop on `paper` with own election timers, and with the default.
 
 A skew also ages the sensor readings, whatever the timer. Each ratio therefore compares runs with
-the same clocks. The baseline for the default is a checkout without own timers, such as 8dd1fe9.
+the same clocks.
 """
 
 from functools import partial
@@ -35,7 +35,7 @@ def group(settings: Settings) -> Group:
         name = "plant, ideal"
         baseline = partial(measure_in, settings.baseline, "ticks", "paper", cpu_s)
         contenders.append(Contender(name + BASELINE, baseline))
-        ratios.append(Ratio(f"{name}, of baseline (goal: 1)", name, name + BASELINE, "ticks_per_s"))
+        ratios.append(Ratio(f"{name}, of baseline", name, name + BASELINE, "ticks_per_s"))
     return Group("timers", "election timers, ticks per second of CPU time", contenders, ratios)
 
 

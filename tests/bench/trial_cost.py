@@ -1,7 +1,7 @@
 """The CPU time of a claim's trials, of a whole passing claim and of a study.
 
-The goals are speed-ups over release 0.7.0. A measurement fails if its results differ from those of
-the first measurement of its workload, in either checkout.
+A measurement fails if its results differ from those of the first measurement of its workload, in
+either checkout.
 """
 
 import csv
@@ -18,15 +18,15 @@ from tests.bench.registry import BASELINE, Contender, Figures, Group, Ratio, Set
 
 HARDWARE, PAPER = "trials on 1 s of hardware", "trials on 10 s of paper"
 CLAIM, STUDY = "a whole passing claim", "a study of lossy"
-GOALS = {HARDWARE: 1.4, PAPER: 1.4, CLAIM: 1.1, STUDY: 1.2}
+WORKLOADS = HARDWARE, PAPER, CLAIM, STUDY
 CLAIM_FILE = """extends = "hardware"
 run.duration_s = 1
 tolerate."motor-stuck hip" = "20ms"
 """
 COMPARED_RUNS = 100
-"""The claim's first runs. They precede the climb, which the baseline lacks."""
+"""The claim's first runs. They precede the climb, which a baseline may lack."""
 LATER_COLUMNS = {"overlap_ms"}
-"""The measures of a study that the baseline lacks."""
+"""The measures of a study that a baseline may lack."""
 
 
 def group(settings: Settings) -> Group:
@@ -43,12 +43,12 @@ def group(settings: Settings) -> Group:
         }
     contenders = [
         Contender(name + label, partial(checked, expected, name, by_name[name]))
-        for name in GOALS
+        for name in WORKLOADS
         for label, by_name in measures.items()
     ]
     ratios = [
-        Ratio(f"{name}, speed-up (goal: {goal})", name, name + BASELINE, "cpu_s", inverted=True)
-        for name, goal in GOALS.items()
+        Ratio(f"{name}, speed-up", name, name + BASELINE, "cpu_s", inverted=True)
+        for name in WORKLOADS
     ]
     return Group("trials", f"{runs} trials, a claim and a study of {runs} runs", contenders, ratios)
 
