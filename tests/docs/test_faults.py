@@ -18,6 +18,13 @@ def test_jammed_motor_prints_the_documented_warning(tmp_path: Path) -> None:
     check_session(block, tmp_path)
 
 
+def test_bursts_print_the_documented_warning(tmp_path: Path) -> None:
+    (scenario,) = (block for block in BLOCKS if block.file == "bursts.toml")
+    (run,) = (block for block in BLOCKS if "run bursts.toml" in block.text)
+    (tmp_path / "bursts.toml").write_text(scenario.text, encoding="utf-8")
+    check_session(run, tmp_path)
+
+
 @pytest.mark.processes
 def test_documented_module_attaches_to_the_documented_socket(tmp_path: Path) -> None:
     (commands,) = (block.text for block in BLOCKS if "--module" in block.text)
