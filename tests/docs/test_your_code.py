@@ -169,7 +169,7 @@ def test_firmware_page_changes_the_control_law_and_finds_a_clock_rate(tmp_path: 
 def test_example_controllers_match_the_built_in_files(tmp_path: Path) -> None:
     """The examples equal the files apart from docstring and imports, and the TOML selects them."""
     examples = blocks(CHAPTERS / "reference/custom-code.md")
-    listings = [block.text for block in examples if block.kind == "python"]
+    listings = [each.text for each in examples if each.kind == "python" and "class " in each.text]
     for code, file in zip(listings[1:3], ("hysteresis", "computed_torque"), strict=True):
         source = text_of(ROOT / f"deploy/decmesh/scenarios/{file}.py")
         _, _, after_docstring = source.split('"""', 2)

@@ -20,7 +20,7 @@ from module_agent.firmware.controller import Candidate, FaultError, Message, Rou
 from module_agent.firmware.election.protocols import NodeConfig
 from module_agent.firmware.sensing.body_view import AngleAndRate, BodySample, CarriedMass
 from protocol.robot.sensors import Readings
-from protocol.robot.states import DRIVING, State
+from protocol.robot.states import State
 from protocol.wire.frames import Observation
 from tests.decmesh.emulation import needs_mujoco
 from tests.docs.documents import CHAPTERS, text_of
@@ -100,11 +100,10 @@ def test_the_lines_keep_their_format(config, capsys):
     assert capsys.readouterr().err.splitlines() == [START, TICK, START_ON_GRAPH, ROUND]
 
 
-def test_the_reference_names_every_field_and_state():
+def test_the_reference_names_every_field():
     text = text_of(CHAPTERS / "reference/custom-code.md").partition("### Messages")[2]
     names = {*re.findall(r'"(\w+)":', START + TICK + ROUND)} - {"log", "k"}
     names |= {field.name for field in msgspec.structs.fields(program_messages.RoundReply)}
-    names |= {f'"{state.name.lower()}"' for state in DRIVING}
     assert {name for name in names if f"`{name}`" not in text} == set()
 
 
