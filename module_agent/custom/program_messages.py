@@ -84,6 +84,7 @@ def start_message(
         "role": role,
         "board": config.index,
         "boards": config.boards,
+        "socket_count": config.socket_count,
         "neighbours": config.neighbours,
         "seed": config.seed,
         "joint": board and board.joint,
