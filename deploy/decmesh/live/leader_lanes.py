@@ -11,9 +11,9 @@ import numpy as np
 
 from decmesh.metrics.network.leader_causes import Relation, StretchCause
 from decmesh.metrics.network.leader_count import LeaderCount, Stretch, leading
+from decmesh.metrics.network.leader_text import cause_text
 from decmesh.recording.trajectory import spans
 from decmesh.tabular.columns import Flags, Integers
-from decmesh.text.leader_rows import cause_text
 
 Span = tuple[int, int]
 

@@ -1,0 +1,98 @@
+"""The overlap or gap that first violates a limit on `overlap_ms` or `leaderless_ms`.
+
+The text changes no verdict. It describes the first violation and not the longest, because a later
+one may only follow from the damage of the first.
+
+A fault is named as the cause only if it is the one candidate, and `leader_causes` connects it with
+the stretch too. Several candidates are listed, because only a repeat can decide between them.
+"""
+
+from collections.abc import Iterable, Iterator
+
+from decmesh.metrics.injected.faults import CAUSES_MAX, fault_list
+from decmesh.metrics.measures.values import LONGEST_GAP, LONGEST_OVERLAP, legs_of
+from decmesh.metrics.network.leader_causes import Relation
+from decmesh.metrics.network.leader_count import (
+    Stretch,
+    Stretches,
+    leading,
+    longest_ms,
+    stretches,
+)
+from decmesh.metrics.network.leader_text import boards_text, cause_text
+from decmesh.metrics.posture.indices import split_side
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.scenario.requirements import Requirement, parse_requirement
+
+
+def limits_leaders(requirement: str | None) -> bool:
+    """Return whether a requirement is an upper limit on an overlap or a gap."""
+    try:
+        parsed = parse_requirement(requirement or "")
+    except ValueError:  # A recording can come from a later release.
+        return False
+    return parsed.is_upper_limit and split_side(parsed.measure)[1] in (LONGEST_OVERLAP, LONGEST_GAP)
+
+
+def first_violations(metrics: RunMetrics, requirements: Iterable[str]) -> dict[str, str]:
+    """Return the time, the boards and the faults of each violated limit, by its text."""
+    found = {}
+    for limit in map(parse_requirement, filter(limits_leaders, requirements)):
+        parts = legs_of(metrics, limit.measure)[0] or [metrics]
+        firsts = [(first, part) for part in parts if (first := next(_violating(part, limit), None))]
+        if firsts:
+            stretch, part = min(firsts, key=lambda each: each[0].ticks.start)
+            found[str(limit)] = _text(part, stretch)
+    return found
+
+
+def _violating(part: RunMetrics, limit: Requirement) -> Iterator[Stretch]:
+    run, count = part.trajectory, part.leader_count
+    is_overlap = split_side(limit.measure)[1] == LONGEST_OVERLAP
+    if count is None or limit.is_met_by(_ms(part, _totals(part, is_overlap).longest)):
+        return
+    rows = run.rows(slice(count.counted.start - run.start_tick, run.ticks))
+    for stretch in stretches(rows.start_tick, rows.state, rows.enabled):
+        if stretch.is_overlap == is_overlap and not limit.is_met_by(_ms(part, stretch.ticks)):
+            yield stretch
+
+
+def _totals(part: RunMetrics, is_overlap: bool) -> Stretches:
+    assert part.leader_count is not None
+    return part.leader_count.overlaps if is_overlap else part.leader_count.gaps
+
+
+def _ms(part: RunMetrics, ticks: range) -> float:
+    return longest_ms(part.trajectory.scenario, Stretches(longest=ticks))
+
+
+def _text(part: RunMetrics, stretch: Stretch) -> str:
+    run, ticks = part.trajectory, stretch.ticks
+    assert part.leader_count is not None
+    row = max(ticks.start - run.start_tick - (0 if stretch.is_overlap else 1), 0)
+    boards = leading(run.state[row], run.enabled[row]).nonzero()[0].tolist()
+    names, start = boards_text(run.scenario, boards), f"{ticks.start * run.tick_s:.10g} s"
+    length = f"for {_ms(part, ticks):,.10g} ms at {start}"
+    when = length if ticks.stop < run.end_tick else f"from {start} to the end"
+    has_led = not stretch.is_overlap and ticks.start > part.leader_count.counted.start
+    clauses = (
+        "" if ticks == _totals(part, stretch.is_overlap).longest else "the first time",
+        f"{names} led together {when}" if stretch.is_overlap else f"no board led {when}",
+        f"after {names} had led" if has_led else "",
+        _reason(part, stretch),
+    )
+    return ", ".join(filter(None, clauses))
+
+
+def _reason(part: RunMetrics, stretch: Stretch) -> str:
+    assert part.leader_causes is not None
+    cause = part.leader_causes.of(stretch)
+    if cause.relation is Relation.HAND_OVER:
+        return cause_text(cause, stretch)
+    match part.leader_causes.candidates(stretch):
+        case []:
+            return "without a recent fault"
+        case [fault] if fault == cause.fault and fault.first_tick <= stretch.ticks.start:
+            return cause_text(cause, stretch)
+        case faults:
+            return f"during or just after {fault_list(part.trajectory, faults, CAUSES_MAX)}"
