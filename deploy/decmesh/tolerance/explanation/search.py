@@ -64,6 +64,8 @@ class CauseSearch:
         """Whether there is no further cause."""
         self.complete = False
         """Whether the search ended within its runs."""
+        self.is_brief = False
+        """Whether it looked for only one cause, and did not shorten it."""
         self._without_background: Selection | None = None
 
     @property
@@ -75,7 +77,7 @@ class CauseSearch:
     @property
     def skipped(self) -> Selection:
         """The remaining occurrences of each series in a cause, unless all subsets are tried."""
-        if len(self.factors) <= EXHAUSTIVE_FACTORS_MAX:
+        if len(self.factors) <= EXHAUSTIVE_FACTORS_MAX or self.is_brief:
             return ()
         used = {factor.number for factor in self._used()}
         numbers = set[int]().union(*{self._series.get(number, ()) for number in used}) - used
@@ -94,13 +96,24 @@ class CauseSearch:
         alone = {factors[0]: outcome.status for factors, outcome in self._forms(cause).items()}
         return max(takewhile(lambda each: alone[each] is Status.PASS, sorted(alone)), default=None)
 
+    def run_briefly(self) -> None:
+        """Drop factors until one cause is left, or the runs are spent."""
+        self.is_brief = True
+        with suppress(BudgetSpentError):
+            if self._needs_no_factor():
+                self.causes, self.exhaustive = [Cause((), ())], True
+            else:
+                self.causes = [Cause(self.factors, self.factors, background=self.background)]
+                self._shrink(self.causes[0])
+                self._add_needed_errors(self.causes[0])
+                if self.causes[0].background:
+                    self._drop_background(self.causes[0])
+            self.complete = True
+
     def run(self) -> None:
         """Search until the causes are found and shortened, or the runs are spent."""
         with suppress(BudgetSpentError):
-            self._fails(self.factors + self.background)
-            if self._fails(self.background) and not self._fails(()):
-                self.factors, self.background = self.factors + self.background, ()
-            if self._fails(self.background):
+            if self._needs_no_factor():
                 self.causes, self.exhaustive = [Cause((), ())], True
             elif len(self.factors) <= EXHAUSTIVE_FACTORS_MAX:
                 self._try_all_subsets()
@@ -117,6 +130,13 @@ class CauseSearch:
             if (smallest := self._smallest_cause()).background:
                 self._drop_background(smallest)
             self.complete = True
+
+    def _needs_no_factor(self) -> bool:
+        """Hardware errors that give the failure by themselves first become factors."""
+        self._fails(self.factors + self.background)
+        if self._fails(self.background) and not self._fails(()):
+            self.factors, self.background = self.factors + self.background, ()
+        return self._fails(self.background)
 
     def _used(self) -> set[Factor]:
         return {factor for cause in self.causes for factor in cause.factors}
