@@ -36,7 +36,7 @@ SUMMARIES = {
     "unload": "Remove a load from a segment.",
     "swap": "Replace a segment, including any loads attached to it.",
     "scenarios": "List the built-in scenarios, or print one for copying.",
-    "new": "Create a scenario for a human body or a chain, of a given mass and height.",
+    "new": "Create a scenario for a human body or a chain, or tests for your code.",
     "import": "Create a scenario from a URDF or MuJoCo file.",
     "check": "Validate a scenario and analyse its closed-loop stability.",
     "tune": "Search for servo gains with which a robot stands and settles quickly.",

@@ -30,6 +30,7 @@ NO_CLAIM = """
 """
 
 MASS_KG_MAX, STATURE_M_MAX = 1000.0, 10.0
+BODY_FILE, TESTS_FOLDER = Path("body.toml"), Path("tests")
 JointsOption = Annotated[
     str,
     typer.Option(
@@ -42,9 +43,23 @@ TableOption = Annotated[
     Source | None,
     typer.Option(help="Anthropometric table. Default: winter, or de-leva if the body has a neck."),
 ]
+OutOption = Annotated[
+    Path | None,
+    typer.Option(
+        "--out",
+        help=f"File to create, or the folder for --tests. Default: {BODY_FILE}, or {TESTS_FOLDER}.",
+    ),
+]
+TestsOption = Annotated[
+    str | None,
+    typer.Option(
+        metavar="FILE", help="Write tests for the custom code of this scenario, instead of a body."
+    ),
+]
 
 
 def new(
+    context: typer.Context,
     mass_kg: Annotated[
         float, typer.Option("--mass", min=1.0, max=MASS_KG_MAX, help="Body mass in kg.")
     ] = MASS_KG,
@@ -56,17 +71,16 @@ def new(
     tune: Annotated[
         bool, typer.Option("--tune", help="Tune the servo gains, as decmesh tune does.")
     ] = False,
-    file: Annotated[Path, typer.Option("--out", help="Scenario file to create.")] = Path(
-        "body.toml"
-    ),
+    file: OutOption = None,
     as_json: JsonOption = False,
     *,
     parts: PartsOption = "ideal",
     legs: LegsOption = 1,
     others: OthersOption = None,
     knee_bend_deg: KneeBendOption = None,
+    tests: TestsOption = None,
 ) -> None:
-    """Create a scenario for a human body or a chain, of a given mass and height.
+    """Create a scenario for a human body or a chain, or tests for your code.
 
     The scenario sets no K_p: each board derives its gains from the mass above
     its joint, as reported by its neighbours. The sole is scaled to the body,
@@ -77,8 +91,19 @@ def new(
     Tables: winter is Winter (2009), table 4.1; de-leva is de Leva (1996), table
     4, males.
 
+    With --tests, it writes a folder of scenarios that look for bugs in the
+    election rule and the control code of an existing scenario. Run them with
+    decmesh test. Files that you wrote or edited are kept.
+
     Example: decmesh new --mass 80 --height 1.80 --joints ankle,knee,hip,neck
     """
+    if tests is not None:
+        from decmesh.cli.new_tests import write_tests
+
+        _reject_body_options(context)
+        write_tests(tests, file or TESTS_FOLDER, as_json=as_json)
+        return
+    file = file or BODY_FILE
     others = roll_and_yaw(legs, others)
     if re.fullmatch(r"\s*[-+]?[0-9]{1,9}\s*", joints):
         _check_chain(
@@ -100,6 +125,15 @@ def new(
         others=others,
         knee_bend_deg=knee_bend_deg,
     )
+
+
+def _reject_body_options(context: typer.Context) -> None:
+    """Even a default value is rejected if the user has typed it."""
+    for option in context.command.params:
+        source = context.get_parameter_source(option.name or "")
+        if option.name not in ("tests", "file", "as_json") and source and source.name != "DEFAULT":
+            line = f"{option.opts[0]} describes a new body, but --tests takes it from the scenario"
+            raise FailedError(ExitCode.BAD_INPUT, f"{line}; omit one of them")
 
 
 def _joint_names(joints: str, *, two_legs: bool) -> list[str]:

@@ -65,6 +65,8 @@ TEST = Use(Execution.AS_NEEDED, imports_code=False, tests_requirements=True, tes
 STRESS = IN_PROCESS_RUN._replace(imports_code=False)
 EXPLAIN = TEST._replace(execution=Execution.IN_PROCESS)
 """It applies `allow`, and explains a run without the faults of the claims."""
+GENERATE = INSPECT._replace(tests_requirements=True, tests_claims=True)
+"""`new --tests`. Code that does not even load must get its tests too."""
 TUNE = RUN._replace(tests_requirements=False)
 """Its result is a scenario for any kind of run, which keeps the hosts."""
 

@@ -57,7 +57,7 @@ def scenario_text(
         for changed in _extensions(wanted, base_tables, by_joint=by_joint):
             with suppress(ResolutionError):
                 if extended(base_tables, extension := version | changed) == wanted:
-                    return text({EXTENDS: _extends_value(base, folder), **extension})
+                    return text({EXTENDS: extends_value(base, folder), **extension})
     # An extending file cannot remove a key.
     return text(with_same_files(written_out(complete), folders, [folder]))
 
@@ -175,6 +175,11 @@ def _has_heading(value: Any) -> bool:
     return isinstance(value, dict) or bool(is_table_list)
 
 
+def dotted_key(path: str) -> str:
+    """Format a key such as `board.*.imu` as TOML."""
+    return ".".join(map(_key, path.split(".")))
+
+
 def _key(key: str) -> str:
     return key if _BARE_KEY.fullmatch(key) else inline(key)
 
@@ -183,7 +188,7 @@ def _without_extends(tables: Mapping[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in tables.items() if key != EXTENDS}
 
 
-def _extends_value(path: Path, folder: Path) -> str:
+def extends_value(path: Path, folder: Path) -> str:
     """Return the `extends` value with which a file in `folder` refers to `path`."""
     if path.parent == SCENARIOS:
         return path.stem

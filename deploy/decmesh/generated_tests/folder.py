@@ -1,0 +1,125 @@
+"""The writer of all generated tests, which never loses the user's work.
+
+1. A generated file begins with the checksum of its remaining text, and names its scenario. Line
+   endings do not count, because Git can convert them.
+2. Only a regular file whose checksum holds is replaced, or deleted when no plan has it any more.
+   Any other file is kept, and so is a base that a kept file extends.
+3. A kept file must not make a test run other code than the user expects. So nothing is written if a
+   kept base does not extend the scenario, or if an edited test belongs to another scenario.
+"""
+
+import os
+import re
+from contextlib import suppress
+from hashlib import sha256
+from pathlib import Path
+from typing import NamedTuple
+
+from decmesh.atomic_file import atomic_text
+from decmesh.failure import FailedError, writing
+from decmesh.generated_tests.plan import BASE, OPTIONAL, GeneratedFile
+from decmesh.scenario.reading import FILE_BYTES_MAX, read_layers
+from decmesh.scenario.writing import EXTENDS, extends_value, inline
+from protocol.process.exit_codes import ExitCode
+from protocol.process.text_file import TextFileError, read_text
+from protocol.robot.scenario import ScenarioError
+
+HEADER = "# decmesh new --tests wrote this file. It never replaces an edited one. Checksum: "
+SCENARIO = "# Scenario: "
+_STAMP = re.compile(f"{re.escape(HEADER)}(\\w+)\n({re.escape(SCENARIO)}(.*)\n)")
+
+
+class Changes(NamedTuple):
+    """The effect on a folder."""
+
+    written: list[Path]
+    kept: list[Path]
+    """The generated files that the user has edited, and other files with a generated name."""
+    deleted: list[Path]
+    replaced_scenarios: list[str]
+    """The other scenarios whose unedited tests were in the folder, as paths from it."""
+
+
+class _Origin(NamedTuple):
+    scenario: str
+    is_edited: bool
+
+
+class TestFolder:
+    """The folder for the tests of one scenario."""
+
+    __test__ = False
+
+    def __init__(self, path: Path, robot: Path) -> None:
+        """Raise `FailedError` if it is unsuitable, so that no long calibration is in vain."""
+        self._path, self._robot = path, robot
+        self._scenario = inline(extends_value(robot, path))
+        if os.path.lexists(path) and not path.is_dir():
+            raise FailedError(ExitCode.BAD_INPUT, f"{path} is not a folder; choose another --out")
+        for file, origin in self._generated().items():
+            if origin.is_edited and origin.scenario != self._scenario:
+                raise self._conflict(file, f"is an edited test of {origin.scenario}")
+
+    def write(self, files: list[GeneratedFile]) -> Changes:
+        """Write the files, and delete generated ones that are not among them."""
+        origins, wanted = self._generated(), {self._path / file.name: file for file in files}
+        ours = {file for file, origin in origins.items() if not origin.is_edited}
+        kept = sorted(file for file in {*origins, *wanted} - ours if os.path.lexists(file))
+        for file in kept:
+            is_base = file in wanted and wanted[file].kind == BASE
+            if is_base and self._robot.resolve() not in _bases(file):
+                raise self._conflict(file, f"does not extend {self._robot}")
+        written = [file for file in wanted if file not in kept]
+        for file in written:
+            with writing(file):
+                file.parent.mkdir(parents=True, exist_ok=True)
+                with atomic_text(file) as stream:
+                    stream.write(self._text(wanted[file]))
+        needed = {base for file in self._toml_files() if file not in ours for base in _bases(file)}
+        deleted = sorted(file for file in ours - {*wanted} if file.resolve() not in needed)
+        for file in deleted:
+            with writing(file):
+                file.unlink()
+        others = {origin.scenario for origin in origins.values()} - {self._scenario}
+        return Changes(written, kept, deleted, sorted(others))
+
+    def _text(self, file: GeneratedFile) -> str:
+        base = self._path / file.base.name if file.base else self._robot
+        extends = inline(extends_value(base, (self._path / file.name).parent))
+        text = f"{SCENARIO}{self._scenario}\n{EXTENDS} = {extends}\n{file.text}"
+        return f"{HEADER}{_checksum(file.name, text)}\n{text}"
+
+    def _toml_files(self) -> list[Path]:
+        folders = self._path, self._path / BASE, self._path / OPTIONAL
+        return sorted(file for folder in folders for file in folder.glob("*.toml"))
+
+    def _generated(self) -> dict[Path, _Origin]:
+        origins = {file: _origin(file, self._path) for file in self._toml_files()}
+        return {file: origin for file, origin in origins.items() if origin}
+
+    def _conflict(self, file: Path, problem: str) -> FailedError:
+        line = f"{file} {problem}; move that file, or choose another folder with --out"
+        return FailedError(ExitCode.BAD_INPUT, line)
+
+
+def _origin(file: Path, folder: Path) -> _Origin | None:
+    """Return None for a file that is not generated."""
+    try:
+        text = read_text(file, FILE_BYTES_MAX).replace("\r\n", "\n") if file.is_file() else ""
+    except (OSError, TextFileError):
+        return None
+    if (stamp := _STAMP.match(text)) is None:
+        return None
+    checksum = _checksum(file.relative_to(folder).as_posix(), text[stamp.start(2) :])
+    return _Origin(stamp[3], is_edited=stamp[1] != checksum or file.is_symlink())
+
+
+def _checksum(name: str, text: str) -> str:
+    """The name counts too, so that a copied or moved file is the user's."""
+    return sha256(f"{name}\n{text}".encode()).hexdigest()[:12]
+
+
+def _bases(file: Path) -> list[Path]:
+    with suppress(ScenarioError, OSError):
+        return [path.resolve() for path, _tables in read_layers(str(file))[:-1]]
+    return []

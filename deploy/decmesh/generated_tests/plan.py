@@ -1,0 +1,152 @@
+"""The files that a generator wants to write, and their text."""
+
+import tomllib
+from collections.abc import Iterable, Iterator, Sequence
+from copy import deepcopy
+from dataclasses import dataclass, field
+from pathlib import PurePosixPath
+from textwrap import wrap
+from typing import NamedTuple
+
+from decmesh.scenario.load import resolved
+from decmesh.scenario.reading import WrittenScenario, extended
+from decmesh.scenario.schema.units import Table
+from decmesh.scenario.ticks import ResolutionError
+from decmesh.scenario.writing import dotted_key, inline
+from protocol.robot.scenario import Scenario, ScenarioError
+
+BASE, OPTIONAL = "base", "optional"
+"""The subfolders for files that others extend, and for tests that correct code may fail."""
+COLUMNS = 100
+
+
+class Settings(NamedTuple):
+    """Scenario keys, such as `board.*.imu`, and the reason for them."""
+
+    comment: str
+    keys: Table
+
+
+class Limit(NamedTuple):
+    """A requirement, and what it stands for."""
+
+    requirement: str
+    meaning: str
+
+
+class Events(NamedTuple):
+    """The tables of some events, and a comment that explains all of them."""
+
+    comment: str
+    tables: Sequence[Table]
+
+
+class GeneratedFile(NamedTuple):
+    """A scenario file without its `extends`, which depends on the folder."""
+
+    name: str
+    """Its path within the folder."""
+    description: str
+    """For a test, the stimulus and the mistakes that it reveals."""
+    settings: Sequence[Settings]
+    limits: Sequence[Limit] = ()
+    events: Sequence[Events] = ()
+    base: "GeneratedFile | None" = None
+    """The file that it extends; None for the user's scenario."""
+
+    @property
+    def kind(self) -> str:
+        """`BASE`, `OPTIONAL`, or an empty string for a test that correct code passes."""
+        return PurePosixPath(self.name).parent.name
+
+    @property
+    def text(self) -> str:
+        """The TOML that follows the line `extends`."""
+        lines = [f"description = {inline(self.description)}"]
+        for comment, keys in self.settings:
+            lines += ["", *_comment(comment), *_key_lines(keys)] if keys else []
+        if self.limits:
+            rows = (f"  {inline(text)},  # {meaning}" for text, meaning in self.limits)
+            lines += ["", "require = [", *rows, "]"]
+        if listed := [line for events in self.events for line in _event_lines(events)]:
+            lines += ["", "event = [", *listed, "]"]
+        return "\n".join([*lines, ""])
+
+    def resolve(self, robot: WrittenScenario) -> Scenario:
+        """Return its scenario, without running custom code. Raises `ScenarioError`."""
+        tree = deepcopy(robot.tree)
+        try:
+            for layer in filter(None, (self.base, self)):
+                tree = extended(tree, tomllib.loads(layer.text))
+        except ResolutionError as error:
+            raise ScenarioError(str(error)) from error
+        return resolved(robot._replace(tree=tree), may_import=lambda _source: False)
+
+
+class Omission(NamedTuple):
+    """A test, or a set of tests, that does not suit the robot."""
+
+    name: str
+    reason: str
+
+
+@dataclass
+class Plan:
+    """The result of the generators."""
+
+    tests: list[GeneratedFile] = field(default_factory=list)
+    omissions: list[Omission] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    """What the tests replace in the user's scenario, and what they cannot show."""
+
+    @property
+    def files(self) -> list[GeneratedFile]:
+        """The tests, after the files that they extend."""
+        bases = {test.base.name: test.base for test in self.tests if test.base}
+        return [*bases.values(), *self.tests]
+
+    def add(self, test: GeneratedFile | Omission, robot: WrittenScenario) -> None:
+        """Add a test, unless the robot's other keys make it invalid."""
+        if isinstance(test, Omission):
+            self.omissions.append(test)
+            return
+        try:
+            test.resolve(robot)
+        except ScenarioError as error:
+            self.omissions.append(Omission(test.name, first_problem(error, robot)))
+        else:
+            self.tests.append(test)
+
+
+def first_problem(error: ScenarioError, robot: WrittenScenario) -> str:
+    """Describe why a generated file is invalid. The error would blame the user's file."""
+    line = str(error).partition("\n")[0].removeprefix(f"{robot.path}: ")
+    return f"it is invalid for this robot: {line}"
+
+
+def _comment(text: str, indent: str = "") -> list[str]:
+    return wrap(text, COLUMNS, initial_indent=f"{indent}# ", subsequent_indent=f"{indent}# ")
+
+
+def _key_lines(keys: Table) -> Iterator[str]:
+    for key, value in keys.items():
+        line = f"{dotted_key(key)} = {inline(value)}"
+        if len(line) <= COLUMNS or not isinstance(value, list):
+            yield line
+        else:
+            yield from (f"{dotted_key(key)} = [", *_packed(value), "]")
+
+
+def _event_lines(events: Events) -> list[str]:
+    return [*_comment(events.comment, "  "), *_packed(events.tables)] if events.tables else []
+
+
+def _packed(values: Iterable[object]) -> list[str]:
+    """Return the items of a list, with as many on a line as fit."""
+    lines: list[str] = []
+    for item in (f"{inline(value)}," for value in values):
+        if lines and len(lines[-1]) + len(item) < COLUMNS:
+            lines[-1] += f" {item}"
+        else:
+            lines.append(f"  {item}")
+    return lines
