@@ -2,7 +2,8 @@
 
 1. The repeats end just after the first failure, which a bisection of the duration finds. They get
    no follow-up. If the failure needs one, they last that much beyond their last event instead.
-2. Halves of the events are dropped, then quarters and so on, until one cause is left.
+2. The last few events are tried alone. Then halves are dropped, quarters and so on, until one
+   cause is left.
 3. One run with a follow-up confirms the cause. If it does not, or if no run without a follow-up has
    the failure, step 2 is done with whole runs.
 

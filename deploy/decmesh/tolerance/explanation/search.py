@@ -24,6 +24,7 @@ from decmesh.tolerance.searches.shrinking import Candidates, Reduction
 from decmesh.tolerance.trials.budget import BudgetSpentError
 
 EXHAUSTIVE_FACTORS_MAX = 6
+LAST_FACTORS = (2, 4, 8)
 
 
 @dataclass
@@ -104,6 +105,7 @@ class CauseSearch:
                 self.causes, self.exhaustive = [Cause((), ())], True
             else:
                 self.causes = [Cause(self.factors, self.factors, background=self.background)]
+                self._keep_last(self.causes[0])
                 self._shrink(self.causes[0])
                 self._add_needed_errors(self.causes[0])
                 if self.causes[0].background:
@@ -163,6 +165,16 @@ class CauseSearch:
                 if is_new and self._fails(subset + self.background):
                     self.causes.append(Cause(subset, subset, background=self.background))
         self.exhaustive = all(outcome.decided for outcome in self.outcomes.values() if outcome)
+
+    def _keep_last(self, cause: Cause) -> None:
+        """Try the last few factors alone, because the run ends just after its failure.
+
+        Dropping only a part of the earlier ones changes who leads, so each would seem needed.
+        """
+        cause.minimal = False
+        lasts = (cause.factors[-count:] for count in LAST_FACTORS)
+        failing = (last for last in lasts if self._fails(last + cause.background))
+        cause.factors = cause.shortest = next(failing, cause.factors)
 
     def _shrink(self, cause: Cause) -> None:
         reduction, count, minimal = Reduction(cause.factors), len(cause.factors), False
