@@ -99,6 +99,7 @@ ENTRY_POINTS = {
     "paper": EntryPoint(f"--scenario {FILE} --twin", "decmesh.cli.paper._run_experiment"),
     "stress": EntryPoint(FILE, STRESS_RUNS),
     "explain": EntryPoint(FILE, accepts=UNTESTED),
+    "new --tests": EntryPoint(FILE, "decmesh.cli.new_tests._planned"),
     "tune": EntryPoint(FILE, "decmesh.cli.tuning.tune_with_progress", UNTESTED),
     "study SCENARIO": EntryPoint(
         f"{FILE} --vary run.seed=1,2", "decmesh.cli.study_scenario.print_result"

@@ -154,7 +154,7 @@ class Bench:
         """Give each fault its own tick between two elections, so that few commands are queued."""
         phase = self.rounds
         for comment, faults in steps:
-            tables = []
+            tables: list[Table] = []
             for fault in faults:
                 phase += PHASE_STEP_TICKS
                 phase = phase if phase < self.period_ticks else self.rounds + 2

@@ -51,7 +51,7 @@ def urgencies(network: Network) -> Iterator[Step]:
     """Change the references, one every ten epochs."""
     joints = spread(network.joints, TARGETS_MAX)
     low, high = joints[0], joints[-1]
-    changes = {
+    changes: dict[str, list[tuple[str, float]]] = {
         "Each board in turn becomes the most urgent.": [
             (joint, 6 + 4 * place) for place, joint in enumerate(joints)
         ],

@@ -276,8 +276,8 @@ def add_election_tests(plan: Plan, robot: WrittenScenario, scenario: Scenario) -
     except ScenarioError as error:
         plan.omissions.append(Omission(ALL_TESTS, first_problem(error, robot)))
         return
-    for test in filter(None, (build(bench) for build in TESTS)):
-        plan.add(test, robot)
+    for build in TESTS:
+        plan.add(build(bench), robot)
     plan.notes.append(
         "The election tests lock the joints, and run in basic mode, which hides no second leader."
     )
