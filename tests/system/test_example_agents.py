@@ -8,6 +8,7 @@ import sys
 import pytest
 
 import decmesh as api
+from decmesh import load as load_run
 from decmesh.conformance.clauses import CLAUSES
 from decmesh.launch.programs import board_command
 from decmesh.scenario.load import load
@@ -75,12 +76,16 @@ def test_it_names_what_it_does_not_support(joint, settings, named, tmp_path):
 
 @in_processes
 @pytest.mark.parametrize("fault", ["off", "garbage"])
-def test_it_exits_when_its_imu_fails(fault, tmp_path):
-    event = f'event=[{{at_s=0.02, do="sensor", joint="hip", sensor="imu", fault="{fault}"}}]'
+def test_it_stops_driving_while_its_imu_fails(fault, tmp_path):
+    keys = f'joint="hip", sensor="imu", fault="{fault}", duration_s=0.05'
+    event = f'event=[{{at_s=0.02, do="sensor", {keys}}}]'
     settings = f"board.hip.command={json.dumps(PROGRAM)}", "run.duration_s=0.1", event
     result = decmesh("run", "paper", "--out", tmp_path / "run", *(f"--set={s}" for s in settings))
-    assert result.returncode == ExitCode.PEER_LOST
-    assert "hip: the IMU has failed" in result.stderr
+    assert result.returncode == ExitCode.OK, result.stderr
+    torques_nm = load_run(tmp_path / "run").ticks.torques_nm[:, 2]
+    assert torques_nm[:30].all()
+    assert (torques_nm[35:70] == 0).sum() >= 20  # Garbage can be possible by chance.
+    assert torques_nm[75:].all()
 
 
 @in_processes

@@ -28,12 +28,11 @@ def test_one_leg_keeps_finite_torques(project, joint, sensor):
     assert (code, summary["degraded"], summary["verdicts"]) == (0, [], [])
 
 
-def test_a_gap_in_an_election_fails_only_that_election(project):
-    """The board sends nothing during the gap, so no vote passes it."""
-    code, summary = run_with_gap(project, "knee", "encoder", at_s=0.998)
-    (verdict,) = summary["verdicts"]
-    assert (code, summary["degraded"], verdict["kind"]) == (0, [], "failed-elections")
-    assert "1 of 20" in verdict["message"]
+@pytest.mark.parametrize("template", ["minimal", "network"])
+def test_a_board_keeps_voting_in_a_gap(tmp_path, template):
+    assert decmesh("firmware", tmp_path, "--template", template).returncode == 0
+    code, summary = run_with_gap(tmp_path, "knee", "encoder", at_s=0.998)
+    assert (code, summary["degraded"], summary["verdicts"]) == (0, [], [])
 
 
 @pytest.mark.parametrize(
@@ -42,13 +41,13 @@ def test_a_gap_in_an_election_fails_only_that_election(project):
 def test_two_legs_keep_finite_torques(tmp_path, joint, sensor):
     pytest.importorskip("mujoco")
     assert decmesh("firmware", tmp_path, "--template", "minimal", "--legs", "2").returncode == 0
-    code, summary = run_with_gap(tmp_path, joint, sensor)
+    code, summary = run_with_gap(tmp_path, joint, sensor, at_s=0.998)
     assert (code, summary["degraded"], summary["verdicts"]) == (0, [], [])
 
 
 def test_a_board_without_the_check_is_reported_with_its_first_non_finite_torque(project):
     source = project / "board.c"
-    unchecked, count = re.subn(r"if \(!isfinite.*", "if (0)", source.read_text())
+    unchecked, count = re.subn(r"now = isfinite.*", "now = *raw;", source.read_text())
     assert count == 1
     source.write_text(unchecked)
     _, summary = run_with_gap(project, "hip", "imu")
