@@ -2,9 +2,12 @@
 
 from collections.abc import Iterator
 from pathlib import Path
+from shlex import quote
 
 from decmesh.cli.terminal import log_notes, out, print_json
 from decmesh.failure import FailedError
+from decmesh.generated_tests.control.robot import custom_joints
+from decmesh.generated_tests.control.tests import add_control_tests
 from decmesh.generated_tests.elections.tests import add_election_tests
 from decmesh.generated_tests.folder import Changes, TestFolder
 from decmesh.generated_tests.plan import BASE, OPTIONAL, Plan
@@ -30,15 +33,10 @@ def write_tests(name: str, path: Path, *, as_json: bool) -> None:
         line = f"{name}: a test cannot extend a resolved scenario; name its TOML file"
         raise FailedError(ExitCode.BAD_INPUT, line)
     prepared = prepare(name, (), GENERATE)
-    _check_robot(name, prepared)
+    check_requirements(prepared.scenario)
     folder = TestFolder(path, prepared.written.path)
     log_notes(prepared.notes)
-    plan = Plan(notes=[REPLACED.format(name=name)])
-    if prepared.scenario.election.rule is not None:
-        add_election_tests(plan, prepared.written, prepared.scenario)
-    if not plan.tests:
-        reasons = "; ".join(f"{each.name}: {each.reason}" for each in plan.omissions)
-        raise FailedError(ExitCode.BAD_INPUT, one_line(f"{name}: no test suits it; {reasons}"))
+    plan = _planned(name, prepared)
     changes = folder.write(plan.files)
     commands = dict(_commands(plan, path))
     if as_json:
@@ -55,10 +53,22 @@ def write_tests(name: str, path: Path, *, as_json: bool) -> None:
         print(f"  {one_line(command)}")
 
 
+def _planned(name: str, prepared: Prepared) -> Plan:
+    _check_robot(name, prepared)
+    plan = Plan(notes=[REPLACED.format(name=name)])
+    if prepared.scenario.election.rule is not None:
+        add_election_tests(plan, prepared.written, prepared.scenario)
+    if custom_joints(prepared.scenario):
+        add_control_tests(plan, prepared.written, prepared.scenario)
+    if not plan.tests:
+        reasons = "; ".join(f"{each.name}: {each.reason}" for each in plan.omissions)
+        raise FailedError(ExitCode.BAD_INPUT, one_line(f"{name}: no test suits it; {reasons}"))
+    return plan
+
+
 def _check_robot(name: str, prepared: Prepared) -> None:
     scenario, problem = prepared.scenario, None
-    check_requirements(scenario)
-    if scenario.election.rule is None:
+    if scenario.election.rule is None and not custom_joints(scenario):
         problem = "nothing to test, because it has no custom code; set controller or election"
     elif scenario.has_two_legs:
         problem = (
@@ -95,6 +105,9 @@ def _commands(plan: Plan, path: Path) -> Iterator[tuple[str, str]]:
     if any(test.kind == OPTIONAL for test in plan.tests):
         label = "Correct code may fail the optional tests. To run them"
         yield label, f"decmesh test {quote_path(path / OPTIONAL)}"
+    if plan.sanitizer:
+        command = f"CC={quote(plan.sanitizer)} decmesh test {_as_folder(path)}"
+        yield "To find undefined behaviour in C code too", command
     yield "Next", f"decmesh test {_as_folder(path)}"
 
 

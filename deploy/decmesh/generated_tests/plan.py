@@ -39,6 +39,7 @@ class Events(NamedTuple):
 
     comment: str
     tables: Sequence[Table]
+    per_line: int = 1
 
 
 class GeneratedFile(NamedTuple):
@@ -53,6 +54,8 @@ class GeneratedFile(NamedTuple):
     events: Sequence[Events] = ()
     base: "GeneratedFile | None" = None
     """The file that it extends; None for the user's scenario."""
+    remarks: Sequence[str] = ()
+    """Comments at the end of the file."""
 
     @property
     def kind(self) -> str:
@@ -70,6 +73,7 @@ class GeneratedFile(NamedTuple):
             lines += ["", "require = [", *rows, "]"]
         if listed := [line for events in self.events for line in _event_lines(events)]:
             lines += ["", "event = [", *listed, "]"]
+        lines += (line for remark in self.remarks for line in _comment(remark))
         return "\n".join([*lines, ""])
 
     def resolve(self, robot: WrittenScenario) -> Scenario:
@@ -98,6 +102,8 @@ class Plan:
     omissions: list[Omission] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     """What the tests replace in the user's scenario, and what they cannot show."""
+    sanitizer: str | None = None
+    """For C code, the compiler command with which the tests find undefined behaviour too."""
 
     @property
     def files(self) -> list[GeneratedFile]:
@@ -105,8 +111,10 @@ class Plan:
         bases = {test.base.name: test.base for test in self.tests if test.base}
         return [*bases.values(), *self.tests]
 
-    def add(self, test: GeneratedFile | Omission, robot: WrittenScenario) -> None:
-        """Add a test, unless the robot's other keys make it invalid."""
+    def add(self, test: GeneratedFile | Omission | None, robot: WrittenScenario) -> None:
+        """Add a test, unless the robot's other keys make it invalid. None needs no mention."""
+        if test is None:
+            return
         if isinstance(test, Omission):
             self.omissions.append(test)
             return
@@ -137,8 +145,11 @@ def _key_lines(keys: Table) -> Iterator[str]:
             yield from (f"{dotted_key(key)} = [", *_packed(value), "]")
 
 
-def _event_lines(events: Events) -> list[str]:
-    return [*_comment(events.comment, "  "), *_packed(events.tables)] if events.tables else []
+def _event_lines(events: Events) -> Iterator[str]:
+    comment, tables, per_line = events
+    yield from _comment(comment, "  ") if tables else ()
+    for first in range(0, len(tables), per_line):
+        yield f"  {', '.join(map(inline, tables[first : first + per_line]))},"
 
 
 def _packed(values: Iterable[object]) -> list[str]:

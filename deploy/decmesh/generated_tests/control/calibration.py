@@ -1,0 +1,168 @@
+"""The sizes of a test's stimuli, from runs of the built-in boards. No custom code runs.
+
+1. The built-in law without its integrator must pass each step at `Theme.margin` times its size.
+2. With its integrator, with softer and stiffer gains, and with a limited torque rate, it must pass
+   at `VARIANT_MARGIN` times the size. Without these variants, long cuts fail a correct law that is
+   stiffer or has an observer, and large moves one with a rate limit. A variant with which the robot
+   cannot even rise does not count.
+3. Each step gets the largest of the `SIZES` that passes alone, or else is dropped. The whole test
+   must then pass too, with its follow-up. Otherwise all its steps shrink.
+4. The runs of all these laws at the final size give the `limits`. So do two that rest in other
+   postures: one compensates all of the gravity, as most custom laws do, and a soft one sags.
+"""
+
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from itertools import islice
+from math import ceil, inf
+from typing import NamedTuple, Self
+
+from decmesh.evaluation.evaluate import evaluate
+from decmesh.evaluation.policy import Policy
+from decmesh.generated_tests.control.limits import Motion, limits, motion_of
+from decmesh.generated_tests.control.robot import Robot
+from decmesh.generated_tests.control.steps import Step, Theme, timeline, whole_ticks_s
+from decmesh.generated_tests.plan import GeneratedFile, Omission, Settings, first_problem
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.scenario.schema.units import Table
+from protocol.robot.scenario import ScenarioError
+
+SIZES = (1.0, 0.7, 0.5, 0.35, 0.25, 0.18, 0.12, 0.06)
+SHRINKING = (1.0, 0.7, 0.5, 0.25)
+VARIANT_MARGIN = 1.2
+GAINS = (0.6, 1.5)
+"""A correct law may be this much softer or stiffer than the built-in one."""
+TORQUE_RATES_PER_S = (8.0, 16.0, 32.0)
+"""Limits of the torque rate, in multiples of a joint's m g h. The lowest usable one counts."""
+REST_S = 1.5
+"""The further time after a step that runs alone, and so without a follow-up."""
+NO_INTEGRAL: Table = {"board.*.servo.ki_per_s": 0.0}
+FULL_GRAVITY = NO_INTEGRAL | {"board.*.servo.gravity_weight": 1.0}
+NO_MARGIN = "the built-in boards do not pass it with a margin"
+
+
+class Trial(NamedTuple):
+    """A run of the built-in boards."""
+
+    motion: Motion | None
+    """None if the scenario is invalid, or the robot fell."""
+    problem: str | None
+    """The reason why a test would not pass."""
+
+
+@dataclass(frozen=True)
+class Calibration:
+    """The laws that stand in for correct code on a robot."""
+
+    robot: Robot
+    variants: tuple[Table, ...] = ()
+    """The keys of the rate-limited, the softer and the stiffer law."""
+
+    def with_variants(self, rising: Theme) -> Self:
+        """Add the other laws of rule 2, if they pass the test in which the robot rises."""
+
+        def usable(laws: Iterable[Table]) -> Iterator[Table]:
+            return (keys for keys in laws if not self.trial(rising, keys).problem)
+
+        slowest = islice(usable(map(self._rate_limited, TORQUE_RATES_PER_S)), 1)
+        return type(self)(self.robot, (*slowest, *usable(map(self._with_gains, GAINS))))
+
+    def test(self, theme: Theme) -> GeneratedFile | Omission:
+        """Return the largest form of a test that leaves the margins."""
+        steps = [self.largest(theme, step) if step.is_separate else step for step in theme.steps]
+        if not any(step.events for step in steps):
+            return Omission(theme.name, NO_MARGIN)
+        problem = None
+        for share in SHRINKING if any(step.has_size for step in steps) else SHRINKING[:1]:
+            fitted = theme._replace(steps=steps).scaled(share)
+            if problem := self.first_problem(fitted, follows=True):
+                continue
+            # A smaller stimulus is not always easier, so the final size must pass too.
+            laws = NO_INTEGRAL, {}, *self.variants
+            trials = [self.trial(fitted, keys, follows=False) for keys in laws]
+            if not (problem := next(filter(None, (trial.problem for trial in trials)), None)):
+                return self._with_limits(fitted, trials)
+        return Omission(theme.name, f"{NO_MARGIN} ({problem})")
+
+    def largest(self, theme: Theme, step: Step) -> Step:
+        """Return a step at the largest size that passes alone. Most pass at their full size."""
+
+        def passes(size: float) -> bool:
+            alone = step.scaled(size)._replace(length_s=step.length_s + REST_S)
+            return self.first_problem(theme._replace(steps=[alone]), follows=False) is None
+
+        if passes(SIZES[0]):
+            return step
+        sizes = (*SIZES[1:], 0.0) if step.has_size else (0.0,)
+        return step.scaled(sizes[bisect_left(sizes, 1, hi=len(sizes) - 1, key=passes)])
+
+    def first_problem(self, theme: Theme, *, follows: bool) -> str | None:
+        """Apply rules 1 and 2, and stop at the first law that fails."""
+        laws = [*self.variants, {}] if follows or not self.variants else self.variants
+        hardest = NO_INTEGRAL | _keys(*theme.hardest)
+        cases = [(theme.margin, hardest), *((VARIANT_MARGIN, keys) for keys in laws)]
+        harder = theme._replace(settings=[*theme.settings, *theme.harder])
+        trials = (self.trial(harder.scaled(size), keys, follows=follows) for size, keys in cases)
+        return next(filter(None, (trial.problem for trial in trials)), None)
+
+    def trial(self, theme: Theme, changes: Table | None = None, *, follows: bool = True) -> Trial:
+        """Judge the built-in boards as a test does."""
+        file = self.file(theme, with_code=False)
+        robot = self.robot.measuring_load if theme.measures_load else self.robot.built_in
+        keys = _keys(*file.settings) | (changes or {})
+        try:
+            scenario = file._replace(settings=[Settings("", keys)]).resolve(robot)
+        except ScenarioError as error:  # For example, a posture beyond an end stop.
+            return Trial(None, first_problem(error, robot))
+        allow = frozenset(keys["allow"] if follows else [*keys["allow"], VerdictKind.LATE_FAULT])
+        follow_up = FollowUpPolicy.TEST if follows else FollowUpPolicy.NEVER
+        policy = Policy(follow_up, allow, raises=True)
+        run = evaluate(scenario, policy, measure=lambda analysis: {"motion": motion_of(analysis)})
+        reasons = (each.kind or each.message for each in run.counted(run.test_gate(allow)))
+        return Trial(run.numbers["motion"] if run.complete else None, next(reasons, None))
+
+    def file(self, theme: Theme, *, with_code: bool) -> GeneratedFile:
+        """Return a test without limits."""
+        robot = self.robot
+        tick_s = _keys(*theme.settings).get("run.tick_ms", 1e3 * robot.scenario.run.tick_s) / 1e3
+        length_s = whole_ticks_s(ceil(sum(step.length_s for step in theme.steps) + 1), tick_s)
+        allowed = sorted({*robot.allowed, *map(str, theme.allow)})
+        start = [] if theme.start_sign is None else [robot.start(theme.posture, theme.start_sign)]
+        return GeneratedFile(
+            theme.name,
+            theme.description,
+            [Settings("", {"run.duration_s": length_s, "allow": allowed}), *start, *theme.settings],
+            events=list(timeline(robot, theme, tick_s)),
+            base=robot.base(with_code=with_code),
+        )
+
+    def _with_gains(self, share: float) -> Table:
+        boards = self.robot.boards.items()
+        return {
+            f"board.{joint}.servo.g_servo": share * each.servo.g_servo for joint, each in boards
+        }
+
+    def _rate_limited(self, rate_per_s: float) -> Table:
+        return {
+            f"board.{joint}.actuator.torque_rate_nm_s": min(
+                rate_per_s * self.robot.gravity_nm(joint), each.actuator.torque_rate_nm_s or inf
+            )
+            for joint, each in self.robot.boards.items()
+            if joint in self.robot.targets
+        }
+
+    def _with_limits(self, theme: Theme, trials: list[Trial]) -> GeneratedFile:
+        sagging = NO_INTEGRAL | self._with_gains(min(GAINS))
+        others = (self.trial(theme, keys, follows=False) for keys in (FULL_GRAVITY, sagging))
+        motions = [trial.motion for trial in (*trials, *others) if trial.motion]
+        dropped = (step.comment for step in theme.steps if step.comment and not step.events)
+        return self.file(theme, with_code=True)._replace(
+            limits=list(limits(self.robot, theme, motions)),
+            remarks=[f"Left out, because {NO_MARGIN}: {comment}" for comment in dropped],
+        )
+
+
+def _keys(*settings: Settings) -> Table:
+    return {key: value for each in settings for key, value in each.keys.items()}

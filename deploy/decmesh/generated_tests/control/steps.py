@@ -1,0 +1,151 @@
+"""The stimuli of a test, as steps whose size the calibration chooses."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from math import ceil
+from typing import Any, NamedTuple, Self
+
+from decmesh.generated_tests.control.robot import Posture, Robot, angle_deg
+from decmesh.generated_tests.plan import Events, Settings
+from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.scenario.schema.units import Table, duration
+
+TURN = "turn_deg"
+"""Stands for `reference_deg` in a step, and counts from the reference of the test's posture."""
+TIMES = ("at_s", "duration_s", "every_s")
+PUSH_OF_WEIGHT = 0.06
+LENIENT = (VerdictKind.GROWING_SWAY, VerdictKind.CHATTER)
+"""A limit on the energy covers both. Allowing the first also keeps the follow-up short, and faults
+can make a healthy robot with noisy sensors chatter for a while."""
+LARGE = (*LENIENT, VerdictKind.SOLE_EXCEEDED)
+
+
+class Sized(float):
+    """The largest value of a key. The calibration multiplies it by the size of its step."""
+
+
+class Step(NamedTuple):
+    """Events that one comment explains. Their times count from the step's start."""
+
+    comment: str
+    length_s: float
+    events: Sequence[Table] = ()
+    is_separate: bool = True
+    """Whether it makes sense alone, so that it can be calibrated and dropped alone."""
+    per_line: int = 1
+
+    @property
+    def has_size(self) -> bool:
+        """Whether a smaller size changes it."""
+        return any(isinstance(value, Sized) for event in self.events for value in event.values())
+
+    def scaled(self, size: float) -> Self:
+        """Return the step at a share of its size. At the size 0, it only waits."""
+        return self._mapped(lambda value: Sized(size * value)) if size else self._replace(events=())
+
+    def fixed(self) -> Self:
+        """Return the step with its present size for good."""
+        return self._mapped(float)._replace(is_separate=False)
+
+    def _mapped(self, change: Callable[[float], float]) -> Self:
+        events = [
+            each | {key: change(value) for key, value in each.items() if isinstance(value, Sized)}
+            for each in self.events
+        ]
+        return self._replace(events=events)
+
+
+class Theme(NamedTuple):
+    """A test before its calibration."""
+
+    name: str
+    description: str
+    posture: Posture
+    steps: Sequence[Step]
+    start_sign: int | None = 1
+    """The side of the posture on which the joints start; None for the scenario's own start."""
+    allow: tuple[VerdictKind, ...] = LENIENT
+    settings: Sequence[Settings] = ()
+    margin: float = 2.0
+    """The built-in law must pass this multiple of each size."""
+    harder: Sequence[Settings] = ()
+    """Only for the built-in laws: the settings that give a margin which no size can give."""
+    hardest: Sequence[Settings] = ()
+    """The same, only for the law without an integrator."""
+    measures_load: bool = False
+    """Whether the built-in laws compensate the measured load, even if the scenario fixes it."""
+    tracks: bool = False
+    """Whether the joint of each step's first event gets limits on how far it moves."""
+
+    def scaled(self, size: float) -> Self:
+        """Return the test with all steps at a share of their size."""
+        return self._replace(steps=[step.scaled(size) for step in self.steps])
+
+
+def event(do: str, at_s: float = 0.0, **keys: Any) -> Table:
+    """Return the table of an event."""
+    return {"at_s": at_s, "do": do, **keys}
+
+
+def turn(joint: str, turn_deg: float, at_s: float = 0.0) -> Table:
+    """Return the event that moves a reference away from that of the posture."""
+    return event("reference", at_s, joint=joint, **{TURN: turn_deg})
+
+
+def pushing(robot: Robot, share: float = 1.0, at_s: float = 0.0) -> Table:
+    """Return a brief push on the trunk. A negative share pushes backward."""
+    force_n = Sized(share * PUSH_OF_WEIGHT * robot.weight_n)
+    return event("push", at_s, segment=robot.trunk, force_n=force_n, duration_s=robot.fall_s / 3)
+
+
+def push(robot: Robot, share: float = 1.0) -> Step:
+    """Return a push, and a second to react."""
+    return Step(f"A push {'forward' if share > 0 else 'backward'}.", 1.0, [pushing(robot, share)])
+
+
+def move(joint: str, turns_deg: Sequence[float], hold_s: float) -> Step:
+    """Return some references of a joint, and its return."""
+    events = [turn(joint, Sized(deg), hold_s * place) for place, deg in enumerate([*turns_deg, 0])]
+    return Step(f"{joint} moves, and returns.", hold_s * len(events), events)
+
+
+def jams(joints: Iterable[str], **keys: float) -> list[Table]:
+    """Return the events that lock some joints."""
+    return [event("motor", joint=joint, fault="jammed", **keys) for joint in joints]
+
+
+def wait(length_s: float) -> Step:
+    """Return a time without events."""
+    return Step("", length_s, is_separate=False)
+
+
+def timeline(robot: Robot, theme: Theme, tick_s: float) -> Iterator[Events]:
+    """Yield the events of each step as a file states them."""
+    start_s = 0.0
+    for step in theme.steps:
+        shifted = (each | {"at_s": each["at_s"] + start_s} for each in step.events)
+        tables = [_written(robot, theme.posture, each, tick_s) for each in shifted]
+        yield Events(step.comment, tables, step.per_line)
+        start_s += step.length_s
+
+
+def whole_ticks_s(time_s: float, tick_s: float) -> float:
+    """Round a time up to whole ticks."""
+    return duration(ceil(round(time_s / tick_s, 6)), tick_s)
+
+
+def rounded(value: float, digits: int = 2) -> float:
+    """Round to some significant digits, so that a file is easy to read."""
+    return float(f"{value:.{digits}g}")
+
+
+def _written(robot: Robot, posture: Posture, event: Table, tick_s: float) -> Table:
+    table: Table = {}
+    for key, value in event.items():
+        if key == TURN:
+            reference_deg = robot.reference_deg(posture, event["joint"]) + rounded(value)
+            table["reference_deg"] = angle_deg(reference_deg)
+        elif key in TIMES:
+            table[key] = whole_ticks_s(value, tick_s)
+        else:
+            table[key] = rounded(value) if isinstance(value, float) else value
+    return table
