@@ -7,7 +7,7 @@ import pytest
 from tests.docs.documents import CHAPTERS, GUIDE_PAGES, text_of
 
 GUIDES = [page.name for page in GUIDE_PAGES]
-WORDS_MAX = 14_000
+WORDS_MAX = 15_000
 """About an hour of reading, counted as by `wc -w`."""
 DEVELOPMENT_COMMAND = re.compile(
     r"-m\s+tests\.[\w.]+"

@@ -76,7 +76,8 @@ def test_the_guide_opens_with_the_documented_output(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("start", "until"),
     [
-        pytest.param("my_servo.py", "agent.js", id="python"),
+        pytest.param("my_servo.py", "my_rule.py", id="law"),
+        pytest.param("my_rule.py", "agent.js", id="rule"),
         pytest.param("agent.js", "--template servo", id="javascript", marks=needs_node),
         pytest.param("--template servo", "deploy.boards.hip_board", id="c", marks=needs_compiler),
         pytest.param("deploy.boards.hip_board", "--template minimal", id="process"),
@@ -86,11 +87,7 @@ def test_the_guide_opens_with_the_documented_output(tmp_path: Path) -> None:
 def test_the_guide_prints_the_documented_output(
     start: str, until: str | None, tmp_path: Path
 ) -> None:
-    """The ten seconds of `windup.toml` run in-process, which gives the same results."""
-    steps = [
-        step._replace(text=step.text.replace("run windup.toml", "run windup.toml --twin"))
-        for step in guide_steps(start, until=until)
-    ]
+    steps = guide_steps(start, until=until)
     assert any(step.kind == "text" for step in steps)
     check(steps, run_blocks(steps, tmp_path))
 
