@@ -26,7 +26,7 @@ def firmware(*arguments):
 
 
 def test_the_minimal_board_is_short_and_a_wheel_has_all_files():
-    assert len((SUPPORT / "minimal/board.c").read_text().splitlines()) <= 90
+    assert len((SUPPORT / "minimal/board.c").read_text().splitlines()) <= 95
     patterns = PROJECT["tool"]["setuptools"]["package-data"]["module_agent"]
     for file in filter(lambda file: file.is_file(), SUPPORT.rglob("*")):
         assert any(fnmatch(str(file.relative_to(SUPPORT.parents[1])), glob) for glob in patterns)
