@@ -43,7 +43,9 @@ def with_law(tmp_path_factory):
 
 def assert_all_pass(folder, tests="tests"):
     result = run_tests(folder, tests)
-    assert (result.returncode, result.stderr) == (ExitCode.OK, ""), result.stdout
+    assert result.returncode == ExitCode.OK, result.stdout
+    assert result.stdout.splitlines()[-1].endswith(" passed")
+    assert all("elections are off" in note for note in result.stderr.splitlines())
 
 
 def test_few_mistakes_escape():

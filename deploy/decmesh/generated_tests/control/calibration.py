@@ -6,15 +6,14 @@
    stiffer or has an observer, and large moves one with a rate limit. A variant with which the robot
    cannot even rise does not count.
 3. Each step gets the largest of the `SIZES` that passes alone, or else is dropped. The whole test
-   must then pass too, with its follow-up. Otherwise all its steps shrink.
+   must then pass too, with its follow-up. Otherwise its steps shrink, and at last some are dropped.
 4. The runs of all these laws at the final size give the `limits`. So do two that rest in other
    postures: one compensates all of the gravity, as most custom laws do, and a soft one sags.
 """
 
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
-from itertools import islice
 from math import ceil, inf
 from typing import NamedTuple, Self
 
@@ -30,10 +29,10 @@ from decmesh.scenario.schema.units import Table
 from protocol.robot.scenario import ScenarioError
 
 SIZES = (1.0, 0.7, 0.5, 0.35, 0.25, 0.18, 0.12, 0.06)
-SHRINKING = (1.0, 0.7, 0.5, 0.25)
+SHRINKING = (0.7, 0.5, 0.25)
 VARIANT_MARGIN = 1.2
-GAINS = (0.6, 1.5)
-"""A correct law may be this much softer or stiffer than the built-in one."""
+GAINS = (0.6, 0.8), (1.5, 1.25, 1.1)
+"""The factors of a softer and of a stiffer correct law. Of each, the first usable one counts."""
 TORQUE_RATES_PER_S = (8.0, 16.0, 32.0)
 """Limits of the torque rate, in multiples of a joint's m g h. The lowest usable one counts."""
 REST_S = 1.5
@@ -59,24 +58,28 @@ class Calibration:
     robot: Robot
     variants: tuple[Table, ...] = ()
     """The keys of the rate-limited, the softer and the stiffer law."""
+    gains: tuple[float, ...] = (1.0, 1.0)
+    """The factors of the last two; 1 if the robot has no such law."""
 
     def with_variants(self, rising: Theme) -> Self:
-        """Add the other laws of rule 2, if they pass the test in which the robot rises."""
+        """Add the other laws of rule 2, as far as they pass the test in which the robot rises."""
 
-        def usable(laws: Iterable[Table]) -> Iterator[Table]:
-            return (keys for keys in laws if not self.trial(rising, keys).problem)
+        def usable(values: Iterable[float], keys_of: Callable[[float], Table]) -> float | None:
+            return next((x for x in values if not self.trial(rising, keys_of(x)).problem), None)
 
-        slowest = islice(usable(map(self._rate_limited, TORQUE_RATES_PER_S)), 1)
-        return type(self)(self.robot, (*slowest, *usable(map(self._with_gains, GAINS))))
+        rate_per_s = usable(TORQUE_RATES_PER_S, self._rate_limited)
+        gains = tuple(usable(shares, self._with_gains) or 1.0 for shares in GAINS)
+        slow = [self._rate_limited(rate_per_s)] if rate_per_s else []
+        scaled = [self._with_gains(share) for share in gains if share != 1.0]
+        return type(self)(self.robot, (*slow, *scaled), gains)
 
     def test(self, theme: Theme) -> GeneratedFile | Omission:
         """Return the largest form of a test that leaves the margins."""
         steps = [self.largest(theme, step) if step.is_separate else step for step in theme.steps]
-        if not any(step.events for step in steps):
-            return Omission(theme.name, NO_MARGIN)
-        problem = None
-        for share in SHRINKING if any(step.has_size for step in steps) else SHRINKING[:1]:
-            fitted = theme._replace(steps=steps).scaled(share)
+        theme, problem = theme._replace(steps=steps), None
+        for fitted in self._ever_smaller(theme):
+            if not any(step.events for step in fitted.steps):
+                break
             if problem := self.first_problem(fitted, follows=True):
                 continue
             # A smaller stimulus is not always easier, so the final size must pass too.
@@ -84,7 +87,20 @@ class Calibration:
             trials = [self.trial(fitted, keys, follows=False) for keys in laws]
             if not (problem := next(filter(None, (trial.problem for trial in trials)), None)):
                 return self._with_limits(fitted, trials)
-        return Omission(theme.name, f"{NO_MARGIN} ({problem})")
+        return Omission(theme.name, f"{NO_MARGIN} ({problem})" if problem else NO_MARGIN)
+
+    def _ever_smaller(self, theme: Theme) -> Iterator[Theme]:
+        """Yield a test, its shrunken forms, and at last only the steps that pass together."""
+        yield theme
+        if any(step.has_size for step in theme.steps):
+            yield from map(theme.scaled, SHRINKING)
+        if sum(step.is_separate for step in theme.steps) > 1:
+            kept: list[Step] = []
+            for step in theme.scaled(SHRINKING[1]).steps:
+                longer = theme._replace(steps=[*kept, step])
+                fails = step.is_separate and self.first_problem(longer, follows=True)
+                kept.append(step.scaled(0.0) if fails else step)
+            yield theme._replace(steps=kept)
 
     def largest(self, theme: Theme, step: Step) -> Step:
         """Return a step at the largest size that passes alone. Most pass at their full size."""
@@ -154,13 +170,19 @@ class Calibration:
         }
 
     def _with_limits(self, theme: Theme, trials: list[Trial]) -> GeneratedFile:
-        sagging = NO_INTEGRAL | self._with_gains(min(GAINS))
+        sagging = NO_INTEGRAL | self._with_gains(self.gains[0])
         others = (self.trial(theme, keys, follows=False) for keys in (FULL_GRAVITY, sagging))
-        motions = [trial.motion for trial in (*trials, *others) if trial.motion]
+        motions = [
+            trial.motion for trial in (*trials, *others) if trial.motion and not trial.problem
+        ]
+        largest = self.trial(theme.scaled(theme.margin), NO_INTEGRAL, follows=False).motion
         dropped = (step.comment for step in theme.steps if step.comment and not step.events)
         return self.file(theme, with_code=True)._replace(
-            limits=list(limits(self.robot, theme, motions)),
-            remarks=[f"Left out, because {NO_MARGIN}: {comment}" for comment in dropped],
+            limits=list(limits(self.robot, theme, motions, largest)),
+            remarks=[
+                f"Left out: {comment} The built-in boards fail that, or pass it narrowly."
+                for comment in dropped
+            ],
         )
 
 

@@ -41,7 +41,7 @@ ON_STOPS = "the joints rest on their end stops"
 
 
 def rising(robot: Robot, upright: Posture) -> Theme:
-    """The only test that judges settling and chatter. Its name sorts first, so it runs first."""
+    """The only test that judges settling. Its name sorts first, so it runs first."""
     return Theme(
         "control-balance.toml",
         "The robot starts as in its scenario, is pushed, and comes to rest. Reveals wrong signs,"
@@ -53,6 +53,18 @@ def rising(robot: Robot, upright: Posture) -> Theme:
     )
 
 
+def bow(bench: Bench) -> Theme:
+    """Chatter under load. Noise can make a healthy robot chatter for a while."""
+    theme = bench.in_bow(
+        "control-bow.toml",
+        "The robot rests in a bow, and is pushed. Reveals chatter and wrong gravity terms away from"
+        " the upright posture.",
+        [wait(6), push(bench.robot, 0.25)],
+    )
+    allow = tuple(kind for kind in theme.allow if kind is not VerdictKind.CHATTER)
+    return theme if is_noisy(bench.robot.scenario) else theme._replace(allow=allow)
+
+
 def references(bench: Bench, sign: int) -> Theme | Omission:
     """Moves that fit the sole, which thus limits the peak torque of the ankle."""
     name = f"control-references-{DIRECTIONS[sign]}.toml"
@@ -62,7 +74,7 @@ def references(bench: Bench, sign: int) -> Theme | Omission:
         name,
         f"Each joint moves {DIRECTIONS[sign]} and returns. Reveals ignored references, torque kicks"
         " and wrong gravity terms.",
-        bench.upright,
+        bench.resting,
         [move(joint, [deg], 2.5) for joint, deg in turns_deg.items()],
         start_sign=-sign,
         tracks=True,
@@ -78,7 +90,7 @@ def large_moves(bench: Bench, sign: int) -> Theme | Omission:
         name,
         f"Each joint moves far {DIRECTIONS[sign]} and returns. Reveals wrong limits of angles and"
         " rates, and overflows of fixed-point numbers.",
-        bench.upright,
+        bench.resting,
         [move(joint, [deg], 2 + round(abs(deg) / SLOW_DEG_S)) for joint, deg in turns_deg.items()],
         start_sign=-sign,
         allow=LARGE,
@@ -166,7 +178,12 @@ def holding(bench: Bench) -> Theme | Omission:
         " holds the wrong value.",
         bench.upright,
         [
-            Step(f"{rival} is jammed, and wins with its error.", 0, blocking, is_separate=False),
+            Step(
+                f"{rival} is jammed, so its error stays the largest, and wins every election.",
+                0,
+                blocking,
+                is_separate=False,
+            ),
             Step("The others get smaller errors, and must wait.", 6, waiting, is_separate=False),
         ],
     )
@@ -189,7 +206,10 @@ def saturation(bench: Bench) -> Theme | Omission:
         return Omission(theme.name, f"{joint} cannot move in both directions")
     key, peak_nm = f"board.{joint}.servo.torque_limit_nm", motion.peaks_nm[joint]
     for share, hardest_share in SHARES_OF_PEAK:
-        limit = Settings("The moves need a little more torque.", {key: rounded(share * peak_nm, 3)})
+        limit = Settings(
+            "This limit is slightly below the torque that the moves need.",
+            {key: rounded(share * peak_nm, 3)},
+        )
         hardest = Settings("", {key: hardest_share * peak_nm})
         theme = theme._replace(settings=[limit], hardest=[hardest])
         if calibration.first_problem(theme, follows=False) is None:

@@ -21,6 +21,8 @@ class Bench(NamedTuple):
 
     calibration: Calibration
     upright: Posture
+    resting: Posture
+    """The same, with the targets' references just where they rest. Overshoots count from there."""
     bow: Posture
     """The upright posture if the built-in boards can hold no bow."""
 
@@ -34,11 +36,14 @@ class Bench(NamedTuple):
         return _in_bow(self.robot, Theme(name, description, self.bow, steps))
 
 
-def upright_posture(calibration: Calibration) -> Posture | str:
-    """Return the posture that the robot reaches from its own start, or else the problem."""
+def upright_postures(calibration: Calibration) -> tuple[Posture, Posture] | str:
+    """Return `upright` and `resting`, which the robot reaches from its start, or the problem."""
     settling = _settling(calibration.robot, Posture({}, []), start_sign=None)
     motion, problem = calibration.trial(settling, follows=False)
-    return Posture({}, motion.segments_deg) if motion else problem or ""
+    if motion is None:
+        return problem or ""
+    resting_deg = {j: angle_deg(motion.controlled_deg[j]) for j in calibration.robot.targets}
+    return Posture({}, motion.segments_deg), Posture(resting_deg, motion.segments_deg)
 
 
 def deepest_bow(calibration: Calibration, upright: Posture) -> Posture:
@@ -54,7 +59,7 @@ def deepest_bow(calibration: Calibration, upright: Posture) -> Posture:
         }
         bowing = _settling(robot, Posture(references_deg, upright.segments_deg), start_sign=1)
         if motion := calibration.trial(bowing, follows=False).motion:
-            bow = Posture(references_deg, motion.segments_deg)
+            bow = Posture(references_deg, motion.segments_deg, is_bow=True)
             pushed = _in_bow(robot, Theme("", "", bow, [wait(3), push(robot, 0.25), wait(3)]))
             if calibration.first_problem(pushed, follows=False) is None:
                 return bow
@@ -75,7 +80,7 @@ def _in_bow(robot: Robot, theme: Theme) -> Theme:
     def sole(share: float) -> Settings:
         length_m = rounded(share * robot.toppling_nm / robot.weight_n)
         keys = {f"board.{ankle}.foot": {"ahead_m": length_m, "behind_m": length_m}}
-        return Settings("Only a kick of the torque exceeds this long sole.", keys)
+        return Settings("The sole is so long that only a spike of the torque exceeds it.", keys)
 
     return theme._replace(settings=[sole(SOLE_OF_HEIGHT)], harder=[sole(SOLE_OF_HEIGHT / 2)])
 

@@ -35,6 +35,7 @@ class Posture(NamedTuple):
     """Only those that differ from the scenario's."""
     segments_deg: list[float]
     """The orientation of each segment."""
+    is_bow: bool = False
 
     @property
     def lean_deg(self) -> float:
@@ -190,7 +191,7 @@ class Robot:
             own_deg = self.roomier_turn_deg(posture, joint, sign * OFF_REST_DEG / len(self.boards))
             turned_deg[joint] = turned_deg[self.parent(joint)] + own_deg
             keys[f"board.{joint}.initial_deg"] = angle_deg(rest_deg + turned_deg[joint])
-        place = "in a bow" if posture.references_deg else "at its references"
+        place = "bent in a bow" if posture.is_bow else "at its references"
         return Settings(f"The robot starts almost at rest, {place}.", keys)
 
     def base(self, *, with_code: bool) -> GeneratedFile:

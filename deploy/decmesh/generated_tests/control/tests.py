@@ -5,8 +5,8 @@ from functools import partial
 from operator import itemgetter
 
 from decmesh.generated_tests.control import fault_themes, motion_themes
-from decmesh.generated_tests.control.calibration import Calibration
-from decmesh.generated_tests.control.postures import Bench, deepest_bow, upright_posture
+from decmesh.generated_tests.control.calibration import GAINS, Calibration
+from decmesh.generated_tests.control.postures import Bench, deepest_bow, upright_postures
 from decmesh.generated_tests.control.robot import Robot, custom_joints
 from decmesh.generated_tests.control.steps import LARGE, Theme, wait
 from decmesh.generated_tests.plan import OPTIONAL, GeneratedFile, Omission, Plan, Settings
@@ -21,6 +21,7 @@ SANITIZER = "cc -fsanitize=undefined,float-cast-overflow -fsanitize-undefined-tr
 """A compiler whose checks trap, and so need no library at run time."""
 THEMES: tuple[Callable[[Bench], Theme | Omission | None], ...] = (
     lambda bench: motion_themes.rising(bench.robot, bench.upright),
+    motion_themes.bow,
     fault_themes.sensors,
     fault_themes.links,
     fault_themes.long_cuts,
@@ -63,16 +64,17 @@ def add_control_tests(plan: Plan, written: WrittenScenario, scenario: Scenario) 
     if robot.host_c_joints:
         plan.add(_on_chips(bench), written)
         plan.sanitizer = SANITIZER
-    plan.notes += _notes(robot)
+    plan.notes += _notes(bench)
 
 
 def _bench(robot: Robot) -> Bench | Omission:
     calibration = Calibration(robot)
-    if isinstance(upright := upright_posture(calibration), str):
+    if isinstance(postures := upright_postures(calibration), str):
         fix = "they calibrate the tests, so correct their gains, e.g. with decmesh tune"
-        return Omission(ALL_TESTS, f"the built-in boards fail on this robot ({upright}); {fix}")
+        return Omission(ALL_TESTS, f"the built-in boards fail on this robot ({postures}); {fix}")
+    upright, resting = postures
     calibration = calibration.with_variants(motion_themes.rising(robot, upright))
-    return Bench(calibration, upright, deepest_bow(calibration, upright))
+    return Bench(calibration, upright, resting, deepest_bow(calibration, upright))
 
 
 def _calibrated(task: Task) -> tuple[int, GeneratedFile | Omission | None]:
@@ -96,12 +98,18 @@ def _on_chips(bench: Bench) -> GeneratedFile:
     return bench.calibration.file(theme, with_code=True)
 
 
-def _notes(robot: Robot) -> Iterator[str]:
+def _notes(bench: Bench) -> Iterator[str]:
+    robot, gains = bench.robot, bench.calibration.gains
     election, scenario = robot.scenario.election, robot.scenario
     yield (
         "The control tests add brakes. Their limits come from the built-in boards, so edit them if"
         " your code moves on purpose."
     )
+    if gains != tuple(shares[0] for shares in GAINS):
+        yield (
+            f"The built-in boards hold this robot only with {gains[0]:g} to {gains[1]:g} times"
+            " their gains, so a law that is softer or stiffer than that may fail."
+        )
     if election.enabled and election.rule:
         instead = "use max-consensus" if robot.has_elections else "have no elections"
         yield f"They {instead}, so that your rule cannot fail them."
