@@ -1,7 +1,7 @@
 """The writer of all generated tests, which never loses the user's work.
 
-1. A generated file begins with the checksum of its remaining text, and names its scenario. Line
-   endings do not count, because Git can convert them.
+1. A generated file begins with the checksum of its remaining text, names its scenario, and has
+   a hash of the values from which it derives. Line endings do not count, as Git can convert them.
 2. Only a regular file whose checksum holds is replaced, or deleted when no plan has it any more.
    Any other file is kept, and so is a base that a kept file extends.
 3. A kept file must not make a test run other code than the user expects. So nothing is written if a
@@ -15,18 +15,29 @@ from hashlib import sha256
 from pathlib import Path
 from typing import NamedTuple
 
+from msgspec import to_builtins
+
 from decmesh.atomic_file import atomic_text
 from decmesh.failure import FailedError, writing
+from decmesh.generated_tests.control.robot import custom_joints
 from decmesh.generated_tests.plan import BASE, OPTIONAL, GeneratedFile
+from decmesh.metrics.measures.values import LONGEST_GAP, LONGEST_OVERLAP
+from decmesh.scenario.prepare import prepare
 from decmesh.scenario.reading import FILE_BYTES_MAX, read_layers
+from decmesh.scenario.requirements import upper_limits
+from decmesh.scenario.uses import GENERATE
 from decmesh.scenario.writing import EXTENDS, extends_value, inline
 from protocol.process.exit_codes import ExitCode
 from protocol.process.text_file import TextFileError, read_text
-from protocol.robot.scenario import ScenarioError
+from protocol.robot.canonical_json import canonical_json
+from protocol.robot.scenario import Scenario, ScenarioError
 
 HEADER = "# decmesh new --tests wrote this file. It never replaces an edited one. Checksum: "
 SCENARIO = "# Scenario: "
-_STAMP = re.compile(f"{re.escape(HEADER)}(\\w+)\n({re.escape(SCENARIO)}(.*)\n)")
+BASES_MIN = 2
+"""A test extends its base file, which extends the user's scenario."""
+INPUTS = " Inputs: "
+_STAMP = re.compile(f"{re.escape(HEADER)}(\\w+)\n({re.escape(SCENARIO)}(.*){INPUTS}(\\w+)\n)")
 
 
 class Changes(NamedTuple):
@@ -43,6 +54,7 @@ class Changes(NamedTuple):
 class _Origin(NamedTuple):
     scenario: str
     is_edited: bool
+    inputs: str
 
 
 class TestFolder:
@@ -50,9 +62,9 @@ class TestFolder:
 
     __test__ = False
 
-    def __init__(self, path: Path, robot: Path) -> None:
+    def __init__(self, path: Path, robot: Path, scenario: Scenario) -> None:
         """Raise `FailedError` if it is unsuitable, so that no long calibration is in vain."""
-        self._path, self._robot = path, robot
+        self._path, self._robot, self._inputs = path, robot, _inputs(scenario)
         self._scenario = inline(extends_value(robot, path))
         if os.path.lexists(path) and not path.is_dir():
             raise FailedError(ExitCode.BAD_INPUT, f"{path} is not a folder; choose another --out")
@@ -86,7 +98,9 @@ class TestFolder:
     def _text(self, file: GeneratedFile) -> str:
         base = self._path / file.base.name if file.base else self._robot
         extends = inline(extends_value(base, (self._path / file.name).parent))
-        text = f"{SCENARIO}{self._scenario}\n{EXTENDS} = {extends}\n{file.text}"
+        text = (
+            f"{SCENARIO}{self._scenario}{INPUTS}{self._inputs}\n{EXTENDS} = {extends}\n{file.text}"
+        )
         return f"{HEADER}{_checksum(file.name, text)}\n{text}"
 
     def _toml_files(self) -> list[Path]:
@@ -102,6 +116,38 @@ class TestFolder:
         return FailedError(ExitCode.BAD_INPUT, line)
 
 
+def is_generated(file: Path) -> bool:
+    """Return whether a file is a generated one, even if it was edited or moved."""
+    return _origin(file, file.parent) is not None
+
+
+def is_outdated(file: Path) -> bool:
+    """Return whether a generated test derives from other values than its scenario has now."""
+    if (origin := _origin(file, file.parent)) is None or len(bases := _bases(file)) < BASES_MIN:
+        return False
+    try:
+        scenario = prepare(str(bases[-BASES_MIN]), (), GENERATE).scenario
+    except ScenarioError:  # The test reports what matters of this.
+        return False
+    return origin.inputs != _inputs(scenario)
+
+
+def _inputs(scenario: Scenario) -> str:
+    """Hash the values on which times, limits and the choice of tests depend.
+
+    The user's code and its parameters are not among them, because the tests must outlast its edits.
+    """
+    election, limits = scenario.election, upper_limits(scenario.requirements)
+    values = (
+        [limits.get(name) for name in (LONGEST_OVERLAP, LONGEST_GAP)],
+        sorted(scenario.rig.allow),
+        (election.rule is not None, custom_joints(scenario)),
+        (scenario.run.tick_s, election.period_ticks, election.rounds, scenario.spare_links),
+        [(board.joint, board.controls, board.link, board.servo) for board in scenario.boards],
+    )
+    return sha256(canonical_json(to_builtins(values))).hexdigest()[:8]
+
+
 def _origin(file: Path, folder: Path) -> _Origin | None:
     """Return None for a file that is not generated."""
     try:
@@ -111,7 +157,7 @@ def _origin(file: Path, folder: Path) -> _Origin | None:
     if (stamp := _STAMP.match(text)) is None:
         return None
     checksum = _checksum(file.relative_to(folder).as_posix(), text[stamp.start(2) :])
-    return _Origin(stamp[3], is_edited=stamp[1] != checksum or file.is_symlink())
+    return _Origin(stamp[3], is_edited=stamp[1] != checksum or file.is_symlink(), inputs=stamp[4])
 
 
 def _checksum(name: str, text: str) -> str:

@@ -6,7 +6,7 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from decmesh.failure import FailedError
-from decmesh.generated_tests.folder import TestFolder
+from decmesh.generated_tests.folder import TestFolder, is_outdated
 from decmesh.generated_tests.plan import Events, GeneratedFile, Limit, Settings
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario
@@ -33,7 +33,7 @@ def write(tmp_path):
         (tmp_path / name).write_text('extends = "paper"\n')
 
     def write_for(files, robot="robot.toml"):
-        changes = TestFolder(tmp_path / "tests", tmp_path / robot).write(files)
+        changes = TestFolder(tmp_path / "tests", tmp_path / robot, load("paper")).write(files)
         return [[file.name for file in group] for group in changes[:3]], changes
 
     return write_for
@@ -81,6 +81,26 @@ def test_other_files_stay_and_keep_the_base_that_they_extend(tmp_path, write):
     assert deleted == ["first.toml", "second.toml"]
     left = {file.name for file in folder.rglob("*.*")}
     assert left == {"test_unit.py", "mine.toml", "copy.toml", "some.toml"}
+
+
+@pytest.mark.parametrize(
+    ("line", "is_relevant"),
+    [
+        ('require = ["overlap_ms == 0"]', True),
+        ('election = "hysteresis:Hysteresis"', True),
+        ('controller.hip = "computed_torque:ComputedTorque"', True),
+        ("board.hip.link.mass_kg = 31", True),
+        ("election.period_s = 0.2", True),
+        ('require = ["energy_j <= 40"]', False),
+        ("run.seed = 2", False),
+    ],
+)
+def test_a_change_of_the_values_behind_a_test_outdates_it(tmp_path, write, line, is_relevant):
+    write(FILES)
+    (tmp_path / "robot.toml").write_text(f'extends = "paper"\n{line}\n')
+    for file in (FIRST, SECOND):
+        assert is_outdated(tmp_path / "tests" / file.name) == is_relevant
+    assert not is_outdated(tmp_path / "robot.toml")
 
 
 def test_a_link_is_not_followed(tmp_path, write):
@@ -157,3 +177,6 @@ def test_the_folder_works_from_elsewhere_after_a_move(tmp_path):
     result = run_tests(tmp_path, file, "--junit", "junit.xml")
     assert result.returncode == ExitCode.OK, result.stdout
     assert len(ET.parse(tmp_path / "junit.xml").findall(".//testcase")) == 3  # noqa: S314
+    assert not result.stderr
+    (moved / "raft.toml").write_text('extends = "paper"')
+    assert "repeat decmesh new --tests" in run_tests(tmp_path, file).stderr

@@ -73,6 +73,8 @@ class Bench:
         safe_ms = self.tick_ms if scenario.election.has_own_timers else epoch_ms
         self.is_safe = self._overlap_ms is not None and self._overlap_ms < safe_ms
         self.wait = WAIT_EPOCHS if gap_ms is None else max(WAIT_EPOCHS_MIN, ceil(gap_ms / epoch_ms))
+        self.waits_longer = gap_ms is not None and gap_ms < self.wait * epoch_ms - epoch_ms
+        """Whether the tests accept a longer gap than the scenario does."""
         affordable = BOARD_TICKS // (self.period_ticks * len(self.network.joints))
         self.end = min(EPOCHS_MAX, max(EPOCHS_MIN, affordable))
         """The length of the longest schedule, in epochs."""

@@ -281,6 +281,11 @@ def add_election_tests(plan: Plan, robot: WrittenScenario, scenario: Scenario) -
     plan.notes.append(
         "The election tests lock the joints, and run in basic mode, which hides no second leader."
     )
+    if bench.waits_longer:
+        plan.notes.append(
+            f"They wait {bench.wait} epochs for a leader, which is longer than your leaderless_ms."
+            " To check your own limit, set it in election-failover.toml."
+        )
     if not bench.has_promise:
         plan.notes.append(
             "The scenario allows failed-elections, so only a crash fails them. State what your rule"

@@ -24,6 +24,8 @@ from decmesh.metrics.posture.indices import split_side
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.requirements import Requirement, parse_requirement
 
+NAMED_MAX = 5
+
 
 def limits_leaders(requirement: str | None) -> bool:
     """Return whether a requirement is an upper limit on an overlap or a gap."""
@@ -71,7 +73,10 @@ def _text(part: RunMetrics, stretch: Stretch) -> str:
     assert part.leader_count is not None
     row = max(ticks.start - run.start_tick - (0 if stretch.is_overlap else 1), 0)
     boards = leading(run.state[row], run.enabled[row]).nonzero()[0].tolist()
-    names, start = boards_text(run.scenario, boards), f"{ticks.start * run.tick_s:.10g} s"
+    names, start = (
+        boards_text(run.scenario, boards, NAMED_MAX),
+        f"{ticks.start * run.tick_s:.10g} s",
+    )
     length = f"for {_ms(part, ticks):,.10g} ms at {start}"
     when = length if ticks.stop < run.end_tick else f"from {start} to the end"
     has_led = not stretch.is_overlap and ticks.start > part.leader_count.counted.start

@@ -9,7 +9,6 @@ from protocol.counts import counted
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import all_pairs
 
-NAMED_BOARDS_MAX = 2
 HAND_OVER = "during a normal change of leader"
 STAGGERED = "as the boards decided at different times"
 WITHOUT_FAULT = {
@@ -31,10 +30,10 @@ def cause_text(cause: StretchCause, stretch: Stretch) -> str:
     return f"{'just after' if has_ended else 'during'} the fault ({fault.name})"
 
 
-def boards_text(scenario: Scenario, boards: Sequence[int]) -> str:
-    """Name one or two boards, or the ends of a chain. Count any others."""
+def boards_text(scenario: Scenario, boards: Sequence[int], named_max: int = 2) -> str:
+    """Name a few boards, or the ends of a chain. Count any others."""
     names = [scenario.joints[board] for board in boards]
-    if len(names) <= NAMED_BOARDS_MAX:
-        return " and ".join(names)
+    if len(names) <= named_max:
+        return " and ".join(filter(None, [", ".join(names[:-1]), *names[-1:]]))
     is_chain = set(pairwise(boards)) <= set(all_pairs(scenario.adjacency))
     return f"{names[0]} to {names[-1]}" if is_chain else counted(len(names), "board")

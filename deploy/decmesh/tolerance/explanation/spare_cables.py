@@ -38,6 +38,8 @@ class SpareCables(NamedTuple):
 
 def try_spare_cables(failed: FailedRun, search: CauseSearch, runs: int) -> SpareCables | None:
     """Return the spare links that `check` suggests, if one of at most `runs` repeats passes."""
+    if search.is_brief and failed.scenario.election.rule:
+        return None  # So many faults test the rule, and a cable would only hide its mistake.
     causes = [cause for cause in search.causes if any(_is_cut(failed, f) for f in cause.factors)]
     if not causes or (suggestion := suggest_spare_links(failed.scenario)) is None:
         return None
