@@ -123,7 +123,8 @@ def is_generated(file: Path) -> bool:
 
 def is_outdated(file: Path) -> bool:
     """Return whether a generated test derives from other values than its scenario has now."""
-    if (origin := _origin(file, file.parent)) is None or len(bases := _bases(file)) < BASES_MIN:
+    origin = None if file.parent.name == BASE else _origin(file, file.parent)
+    if origin is None or len(bases := _bases(file)) < BASES_MIN:
         return False
     try:
         scenario = prepare(str(bases[-BASES_MIN]), (), GENERATE).scenario
