@@ -40,7 +40,7 @@ UNSEEN_MISTAKES = {
 }
 MISTAKES = [*UNSEEN_MISTAKES, *RAFT_MISTAKES]
 ESCAPES = ("lease_rule:BidsWithoutReceiving",)
-"""It needs a board that receives nothing for long, which only an optional test has."""
+"""It needs a long one-way cut of a particular board."""
 
 
 def write_robot(folder, rule, robot):

@@ -11,7 +11,8 @@ from decmesh.scenario.schema.units import Table, duration
 
 TURN = "turn_deg"
 """Stands for `reference_deg` in a step, and counts from the reference of the test's posture."""
-TIMES = ("at_s", "duration_s", "every_s")
+TIMES, DELAYS = ("at_s", "duration_s", "every_s"), ("delay_ms", "jitter_ms")
+"""The keys that are written as whole ticks, so that no run has a note on their rounding."""
 PUSH_OF_WEIGHT = 0.06
 LENIENT = (VerdictKind.GROWING_SWAY, VerdictKind.CHATTER)
 """A limit on the energy covers both. Allowing the first also keeps the follow-up short, and faults
@@ -146,6 +147,8 @@ def _written(robot: Robot, posture: Posture, event: Table, tick_s: float) -> Tab
             table["reference_deg"] = angle_deg(reference_deg)
         elif key in TIMES:
             table[key] = whole_ticks_s(value, tick_s)
+        elif key in DELAYS:
+            table[key] = round(1e3 * whole_ticks_s(value / 1e3, tick_s), 6)
         else:
             table[key] = rounded(value) if isinstance(value, float) else value
     return table
