@@ -23,8 +23,8 @@ from decmesh.generated_tests.control.limits import Motion, limits, motion_of
 from decmesh.generated_tests.control.robot import Robot
 from decmesh.generated_tests.control.steps import Step, Theme, timeline, whole_ticks_s
 from decmesh.generated_tests.plan import GeneratedFile, Omission, Settings, first_problem
+from decmesh.metrics.judging.allow_lists import WITHOUT_FOLLOW_UP
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
-from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.scenario.schema.units import Table
 from protocol.robot.scenario import ScenarioError
 
@@ -132,7 +132,7 @@ class Calibration:
             scenario = file._replace(settings=[Settings("", keys)]).resolve(robot)
         except ScenarioError as error:  # For example, a posture beyond an end stop.
             return Trial(None, first_problem(error, robot))
-        allow = frozenset(keys["allow"] if follows else [*keys["allow"], VerdictKind.LATE_FAULT])
+        allow = frozenset(keys["allow"] if follows else [*keys["allow"], *WITHOUT_FOLLOW_UP])
         follow_up = FollowUpPolicy.TEST if follows else FollowUpPolicy.NEVER
         policy = Policy(follow_up, allow, raises=True)
         run = evaluate(scenario, policy, measure=lambda analysis: {"motion": motion_of(analysis)})

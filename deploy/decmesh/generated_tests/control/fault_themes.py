@@ -20,15 +20,13 @@ from decmesh.generated_tests.control.steps import (
     wait,
 )
 from decmesh.generated_tests.plan import OPTIONAL, Omission
-from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.metrics.judging.allow_lists import OF_BLIND_BOARDS
 from decmesh.scenario.schema.units import Table
 
 LONG_S, PAUSE_S = 1.1, 0.2
 """A long fault outlasts an age of 8 bits and most timeouts."""
 SERIES = {"every_s": 0.237, "count": 3}
 """A repeated fault meets other phases of the election."""
-OF_BLIND_BOARDS = VerdictKind.FAILED_ELECTIONS, VerdictKind.WRONG_WINNER
-"""Firmware need not vote while it lacks readings."""
 RESTARTS = {"every_s": 2.03, "count": 2}
 """The second restart meets neighbours that have seen one."""
 NO_LINK = "a single board has no link"

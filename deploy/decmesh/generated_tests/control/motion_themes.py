@@ -3,8 +3,6 @@
 from decmesh.generated_tests.control.postures import Bench
 from decmesh.generated_tests.control.robot import Posture, Robot
 from decmesh.generated_tests.control.steps import (
-    LARGE,
-    LENIENT,
     Sized,
     Step,
     Theme,
@@ -17,7 +15,13 @@ from decmesh.generated_tests.control.steps import (
     wait,
 )
 from decmesh.generated_tests.plan import OPTIONAL, Omission, Settings
-from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.metrics.judging.allow_lists import (
+    LARGE,
+    LENIENT,
+    OF_LONG_SOLE,
+    OF_NOISE,
+    OF_STATIC_ERROR,
+)
 from decmesh.metrics.posture.settling import is_noisy
 from decmesh.scenario.schema.units import Table
 
@@ -49,7 +53,7 @@ def rising(robot: Robot, upright: Posture) -> Theme:
         upright,
         [wait(8), push(robot, 0.25)],
         start_sign=None,
-        allow=(VerdictKind.CHATTER,) if is_noisy(robot.scenario) else (),
+        allow=OF_NOISE if is_noisy(robot.scenario) else (),
     )
 
 
@@ -61,7 +65,7 @@ def bow(bench: Bench) -> Theme:
         " the upright posture.",
         [wait(6), push(bench.robot, 0.25)],
     )
-    allow = tuple(kind for kind in theme.allow if kind is not VerdictKind.CHATTER)
+    allow = tuple(kind for kind in theme.allow if kind not in OF_NOISE)
     return theme if is_noisy(bench.robot.scenario) else theme._replace(allow=allow)
 
 
@@ -146,7 +150,7 @@ def load(bench: Bench) -> Theme:
         " lack of damping.",
         bench.bow,
         [wait(2), Step("A load is attached to the heaviest segment, and removed.", 8, events)],
-        allow=(*LARGE, VerdictKind.OFF_REFERENCE),
+        allow=(*LARGE, *OF_STATIC_ERROR),
     )
 
 
@@ -248,7 +252,7 @@ def wind_up(bench: Bench, sign: int) -> Theme:
         " keeps growing while the motor saturates.",
         bench.upright,
         [step.fixed() for step in steps],
-        allow=(*LENIENT, VerdictKind.OFF_REFERENCE),
+        allow=(*LENIENT, *OF_STATIC_ERROR),
         settings=[
             Settings("Each motor can just hold its load horizontally.", limits_nm),
             Settings("All joints follow their references.", {"election.enabled": False}),
@@ -290,7 +294,7 @@ def other_tick(bench: Bench) -> Theme:
     """The first test at half the rate or, if the built-in boards fail there, at twice the rate."""
     theme = rising(bench.robot, bench.upright)
     theme = theme._replace(
-        allow=(*theme.allow, VerdictKind.SOLE_EXCEEDED),
+        allow=(*theme.allow, *OF_LONG_SOLE),
         name=f"{OPTIONAL}/control-other-tick.toml",
         description="The loop runs at another rate. Reveals a fixed time step in integrators,"
         " filters and differences. Correct code may be written for one rate.",

@@ -5,9 +5,9 @@ from typing import NamedTuple
 
 from decmesh.generated_tests.control.calibration import Calibration
 from decmesh.generated_tests.control.robot import Posture, Robot, angle_deg
-from decmesh.generated_tests.control.steps import LARGE, Step, Theme, push, rounded, wait
+from decmesh.generated_tests.control.steps import Step, Theme, push, rounded, wait
 from decmesh.generated_tests.plan import Settings
-from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.metrics.judging.allow_lists import LARGE, OF_LONG_SOLE, OF_STATIC_ERROR
 
 BOW_DEG = {"body-sway": 0.0, "joint-angle": -20.0, "link-orientation": 40.0}
 """A bow loads the joints, but keeps the centre of mass above the foot."""
@@ -72,10 +72,10 @@ def _in_bow(robot: Robot, theme: Theme) -> Theme:
     Each law settles differently in a bow, so a human heel would fail correct ones. So would the
     fixed threshold of `off-reference`, which the calibrated limits on the lean replace.
     """
-    theme = theme._replace(allow=(*theme.allow, VerdictKind.OFF_REFERENCE))
+    theme = theme._replace(allow=(*theme.allow, *OF_STATIC_ERROR))
     ankle, board = next(iter(robot.boards.items()))
     if board.foot is not None:
-        return theme._replace(allow=(*theme.allow, VerdictKind.SOLE_EXCEEDED))
+        return theme._replace(allow=(*theme.allow, *OF_LONG_SOLE))
 
     def sole(share: float) -> Settings:
         length_m = rounded(share * robot.toppling_nm / robot.weight_n)

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from decmesh.generated_tests.plan import BASE, GeneratedFile, Settings
 from decmesh.generated_tests.subject import cleared, spread
-from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.metrics.judging.allow_lists import OF_BOOT_CLOCKS
 from decmesh.scenario.chain.timing import written_out
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.schema.units import Table
@@ -125,7 +125,7 @@ class Robot:
     def allowed(self) -> tuple[str, ...]:
         """The warnings that no test counts."""
         boots = any(board.clock.counts_from_boot for board in self.boards.values())
-        return *self.scenario.rig.allow, *([VerdictKind.UNJUDGED_ELECTIONS.value] if boots else ())
+        return *self.scenario.rig.allow, *map(str, OF_BOOT_CLOCKS if boots else ())
 
     @cached_property
     def built_in(self) -> WrittenScenario:

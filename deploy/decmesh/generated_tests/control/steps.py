@@ -6,6 +6,7 @@ from typing import Any, NamedTuple, Self
 
 from decmesh.generated_tests.control.robot import Posture, Robot, angle_deg
 from decmesh.generated_tests.plan import Events, Settings
+from decmesh.metrics.judging.allow_lists import LENIENT
 from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.scenario.schema.units import Table, duration
 
@@ -14,10 +15,6 @@ TURN = "turn_deg"
 TIMES, DELAYS = ("at_s", "duration_s", "every_s"), ("delay_ms", "jitter_ms")
 """The keys that are written as whole ticks, so that no run has a note on their rounding."""
 PUSH_OF_WEIGHT = 0.06
-LENIENT = (VerdictKind.GROWING_SWAY, VerdictKind.CHATTER)
-"""A limit on the energy covers both. Allowing the first also keeps the follow-up short, and faults
-can make a healthy robot with noisy sensors chatter for a while."""
-LARGE = (*LENIENT, VerdictKind.SOLE_EXCEEDED)
 
 
 class Sized(float):

@@ -8,8 +8,9 @@ from decmesh.generated_tests.control import fault_themes, motion_themes
 from decmesh.generated_tests.control.calibration import GAINS, Calibration
 from decmesh.generated_tests.control.postures import Bench, deepest_bow, upright_postures
 from decmesh.generated_tests.control.robot import Robot, custom_joints
-from decmesh.generated_tests.control.steps import LARGE, Theme, wait
+from decmesh.generated_tests.control.steps import Theme, wait
 from decmesh.generated_tests.plan import OPTIONAL, GeneratedFile, Omission, Plan, Settings
+from decmesh.metrics.judging.allow_lists import LARGE
 from decmesh.progress import progress
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.sweep.pool import worker_pool

@@ -18,6 +18,7 @@ from decmesh.generated_tests.elections.network import Network
 from decmesh.generated_tests.elections.schedules import Fault, Step
 from decmesh.generated_tests.plan import BASE, Events, GeneratedFile, Limit, Settings
 from decmesh.generated_tests.subject import cleared
+from decmesh.metrics.judging.allow_lists import OF_ELECTION_FAULTS, OF_LOCKED_BODY
 from decmesh.metrics.judging.durations import FOLLOW_UP_S
 from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.metrics.measures.values import LONGEST_GAP, LONGEST_OVERLAP
@@ -41,15 +42,6 @@ HEAVY: Table = {
     "sensors": {"encoder_bits": 12, "encoder_offset_deg": 0},
 }
 """The keys of a board whose joint stays at 0, and whose encoder reads exactly that."""
-OF_BODY = (
-    VerdictKind.CHATTER,
-    VerdictKind.GROWING_SWAY,
-    VerdictKind.OFF_REFERENCE,
-    VerdictKind.SATURATION,
-    VerdictKind.SOLE_EXCEEDED,
-    VerdictKind.STARVED_JOINT,
-)
-OF_FAULTS = VerdictKind.LOST_EVENT, VerdictKind.WRONG_WINNER
 
 
 class Bench:
@@ -100,7 +92,7 @@ class Bench:
     @property
     def without_faults(self) -> Settings:
         """The settings of a test in which no fault excuses a warning."""
-        allowed = sorted({*self.scenario.rig.allow, *map(str, OF_BODY)})
+        allowed = sorted({*self.scenario.rig.allow, *map(str, OF_LOCKED_BODY)})
         return Settings("Without faults, the enabled board is the agreed one.", {"allow": allowed})
 
     def test(
@@ -196,5 +188,5 @@ def _base_settings(robot: WrittenScenario, scenario: Scenario) -> Iterator[Setti
     yield Settings(
         "A locked body cannot follow its references. Under faults, an event for the leader may find"
         " none, and a lease may outlast the agreement on its holder.",
-        {"allow": sorted({*scenario.rig.allow, *map(str, (*OF_BODY, *OF_FAULTS))})},
+        {"allow": sorted({*scenario.rig.allow, *map(str, (*OF_LOCKED_BODY, *OF_ELECTION_FAULTS))})},
     )
