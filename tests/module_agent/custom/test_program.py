@@ -53,8 +53,8 @@ NOW = Round(
     messages=[Message(2, Candidate(0.5, 2), (-1.5,))],
 )
 START = (
-    '{"type":"start","role":"controller","board":1,"boards":3,"neighbours":[0,2],"seed":5,'
-    '"joint":"knee","tick_s":0.001,"torque_limit_nm":90.0,"params":{"log":true,"k":[1.0]}}'
+    '{"type":"start","role":"controller","board":1,"boards":3,"socket_count":0,"neighbours":[0,2],'
+    '"seed":5,"joint":"knee","tick_s":0.001,"torque_limit_nm":90.0,"params":{"log":true,"k":[1.0]}}'
 )
 TICK = (
     '{"type":"tick","tick":7,"enabled":true,"state":"holding","reference_rad":0.30000000000000004,'
@@ -68,8 +68,8 @@ TICK = (
     '"imu_roll_rad_s":20.0,"foot_force_n":15.0,"foot_cop_m":16.0}}'
 )
 START_ON_GRAPH = (
-    '{"type":"start","role":"election","board":1,"boards":3,"neighbours":[2],"seed":4,'
-    '"joint":null,"tick_s":null,"torque_limit_nm":null,"params":{"log":true}}'
+    '{"type":"start","role":"election","board":1,"boards":3,"socket_count":0,"neighbours":[2],'
+    '"seed":4,"joint":null,"tick_s":null,"torque_limit_nm":null,"params":{"log":true}}'
 )
 ROUND = (
     '{"type":"round","tick":101,"epoch":1,"round":0,"last":false,"urgency":0.25,"enabled":false,'
