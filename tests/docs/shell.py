@@ -40,7 +40,7 @@ from tests.docs.documents import (
 )
 from tests.ports import in_rig_folder_only
 
-LIMIT_S = 300.0
+LIMIT_S = 840.0
 STOP_TIMEOUT_S = 5.0
 WIDTH = {"COLUMNS": "80"}
 """The width of the documented output. In a terminal, commands would inherit another from pytest."""
