@@ -1,4 +1,4 @@
-"""The template `minimal` bridges a short gap in a sensor's readings."""
+"""The templates bridge missing readings and missing messages."""
 
 import json
 import re
@@ -43,6 +43,17 @@ def test_two_legs_keep_finite_torques(tmp_path, joint, sensor):
     assert decmesh("firmware", tmp_path, "--template", "minimal", "--legs", "2").returncode == 0
     code, summary = run_with_gap(tmp_path, joint, sensor, at_s=0.998)
     assert (code, summary["degraded"], summary["verdicts"]) == (0, [], [])
+
+
+@pytest.mark.parametrize("template", ["minimal", "network"])
+def test_a_board_that_restarts_during_a_cut_drives_its_joint(tmp_path, template):
+    assert decmesh("firmware", tmp_path, "--template", template).returncode == 0
+    cut = '{at_s=0.9, do="cut", link="knee-hip"}'
+    restart = '{at_s=1, do="unplug", joint="knee", duration_s=0.02}'
+    settings = "board.*.imu=true", "board.*.initial_deg=0.5", f"event=[{cut}, {restart}]"
+    options = "--twin", "--no-mcap", "--duration", "4", "--json"
+    done = decmesh("run", "robot.toml", *options, *(f"--set={s}" for s in settings), cwd=tmp_path)
+    assert json.loads(done.stdout)["ending"] == "complete"
 
 
 def test_a_board_without_the_check_is_reported_with_its_first_non_finite_torque(project):
