@@ -229,24 +229,26 @@ _STANDING = (
         links=("lower_link_rad",),
     ),
     Clause(
-        "invalid frames",
-        4,
-        "a frame with a wrong CRC, version or range is not consumed in place of a missing one",
-        script_builders.only_invalid_frames,
-        Role.STANDING,
-        links=("heard_tick",),
-        causes={
-            tick: f"the board consumed a frame with {DEFECTS[defect]}"
-            for tick, defect in script_builders.DEFECT_OF_TICK.items()
-        },
-    ),
-    Clause(
         "storm",
         4,
         "a flood of invalid frames does not affect the output",
         script_builders.flood,
         Role.STANDING,
         torque=("tick", "controlled_rad"),
+        ticks=range(-(2**31), script_builders.FLOOD_TICKS),
+    ),
+    Clause(
+        "invalid frames",
+        4,
+        "a frame with a wrong CRC, version or range is not consumed in place of a missing one",
+        script_builders.flood,
+        Role.STANDING,
+        links=("heard_tick",),
+        requires=("storm",),
+        causes={
+            tick: f"the board consumed a frame with {DEFECTS[defect]}"
+            for tick, defect in script_builders.DEFECT_OF_TICK.items()
+        },
     ),
     Clause(
         "replaced",

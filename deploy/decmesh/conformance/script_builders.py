@@ -38,14 +38,14 @@ UNPLUG_TICK, PLUG_TICK = 10, 12
 """Ticks in which a board is unplugged and plugged in again."""
 FAULT_TICK = 3
 """The tick in which invalid frames are injected."""
-DEFECT_OF_TICK = {3: "crc", 4: "crc", 6: "version", 7: "version", 9: "range", 10: "range"}
+DEFECT_OF_TICK = {11: "crc", 12: "crc", 14: "version", 15: "version", 17: "range", 18: "range"}
 """The defect of the only frame of a tick. Each follows a valid frame once, and a gap once."""
 NAN_TICKS, NO_SAMPLE_TICKS, SILENT_TICK = range(5, 20), range(20, 58), 20
 """Ticks with NaN readings, ticks without body data, and the first tick without elections."""
 LATE_TICK, LOST_TICK = 2, 6
 """Sending ticks of the frame that arrives after the observation and of the lost frame."""
 COMMAND_TICK = 12
-FLOOD_FRAMES = 1000
+FLOOD_FRAMES, FLOOD_TICKS = 1000, 8
 NO_ELECTION = "election.enabled=false"
 RETAINED_TICKS = 89
 """Number of ticks for which samples are retained beyond the lumped delay."""
@@ -326,33 +326,33 @@ def _invalid_variants(link_frame: LinkFrame) -> dict[str, bytes]:
     }
 
 
-def only_invalid_frames(robot: ScriptedRobot) -> Script:
-    """Replace the neighbours' frames of some ticks by invalid ones, which the plant waives."""
-
-    def changed(given: Input) -> list[Input]:
-        if given.cue is Cue.RECEIVE and _tick_of(given) in DEFECT_OF_TICK:
-            invalid = _invalid_variants(decode(LinkFrame, given.frame))
-            return [given._replace(frame=invalid[DEFECT_OF_TICK[_tick_of(given)]])]
-        if given.cue is Cue.OBSERVE and _tick_of(given) - 1 in DEFECT_OF_TICK:
-            observation = decode(Observation, given.frame)
-            roster = tuple(other._replace(waits=0) for other in observation.neighbours)
-            return [given._replace(frame=encode(observation._replace(neighbours=roster)))]
-        return [given]
-
-    return _map_inputs(robot.run(NO_ELECTION, ticks=16), changed)
-
-
 def flood(robot: ScriptedRobot) -> Script:
-    """Inject a thousand invalid frames in one tick, on every link and from the plant."""
+    """Inject a thousand invalid frames in one tick, on every link and from the plant.
+
+    After `FLOOD_TICKS`, invalid frames replace some valid ones, which the plant waives.
+    """
 
     def flooded(given: Input) -> list[Input]:
         if given.cue is Cue.ENROL or _tick_of(given) != FAULT_TICK:
-            return [given]
+            return [_with_defect(given)]
         damaged = given.frame[:-1] + bytes([given.frame[-1] ^ 1])
         ends = (damaged[n % len(damaged) :] for n in range(FLOOD_FRAMES))
         return [*(given._replace(frame=end) for end in ends), given]
 
-    return _map_inputs(robot.run(NO_ELECTION, ticks=8), flooded)
+    return _map_inputs(robot.run(NO_ELECTION, ticks=24), flooded)
+
+
+def _with_defect(given: Input) -> Input:
+    """Make a link frame of `DEFECT_OF_TICK` invalid, or waive it in the next observation."""
+    tick = _tick_of(given)
+    if given.cue is Cue.RECEIVE and tick in DEFECT_OF_TICK:
+        invalid = _invalid_variants(decode(LinkFrame, given.frame))
+        return given._replace(frame=invalid[DEFECT_OF_TICK[tick]])
+    if given.cue is Cue.OBSERVE and tick - 1 in DEFECT_OF_TICK:
+        observation = decode(Observation, given.frame)
+        roster = tuple(other._replace(waits=0) for other in observation.neighbours)
+        return given._replace(frame=encode(observation._replace(neighbours=roster)))
+    return given
 
 
 def freeze(robot: ScriptedRobot) -> Script:
