@@ -56,6 +56,19 @@ def test_a_board_that_restarts_during_a_cut_drives_its_joint(tmp_path, template)
     assert json.loads(done.stdout)["ending"] == "complete"
 
 
+def test_a_failed_limit_names_the_gap_in_which_firmware_stopped_voting(project):
+    source, robot = project / "board.c", project / "robot.toml"
+    pause = "if (!isfinite(raw->joint_rad)) { out->enabled = 0; return; } now = *raw;"
+    source.write_text(re.sub(r"now = isfinite.*", pause, source.read_text()))
+    gap = '{at_s=0.05, do="sensor", joint="hip", sensor="encoder", fault="off", duration_s=0.04}'
+    offset = '{at_s=0.02, do="sensor", joint="knee", fault="offset", offset_deg=0.1}'
+    settings = f"event=[{offset}, {gap}]", "require=['leaderless_ms < 30']", "run.duration_s=1"
+    done = decmesh("test", robot, "--json", *(f"--set={s}" for s in settings), cwd=project)
+    cause = json.loads(done.stdout)["checks"][1]["message"].partition("no board led")[2]
+    assert "hip sensors" in cause
+    assert "knee" not in cause
+
+
 def test_a_board_without_the_check_is_reported_with_its_first_non_finite_torque(project):
     source = project / "board.c"
     unchecked, count = re.subn(r"now = isfinite.*", "now = *raw;", source.read_text())
