@@ -125,6 +125,10 @@ def test_a_leader_that_never_steps_down_is_traced_to_one_cut(tmp_path):
     assert "ankle and hip led together" in failed.stdout
     assert "caused by links of hip cut" in failed.stdout
     assert failed.stdout.count("One board is lost at a time") == 1
+    restarts = decmesh("test", "tests/election-restarts.toml", "--json", cwd=tmp_path)
+    assert "[failed-elections]" in restarts.stderr
+    assert "offset" not in restarts.stderr
+    assert "offset" in json.loads(restarts.stdout)["checks"][0]["message"]
     (event,) = explained_events(tmp_path, "tests/election-partitions.toml")
     assert (event["do"], event["link"]) == ("cut", "hip")
 
