@@ -10,6 +10,7 @@ from decmesh.acceptance.runs import VIOLATIONS, own_numbers
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
 from decmesh.scenario.load import load
+from decmesh.scenario.summaries import SUMMARIES
 from tests.commands import decmesh
 from tests.decmesh.generated_tests.election_corpus import write_mistake, write_robot
 
@@ -76,6 +77,11 @@ def test_a_failed_file_prints_its_own_description_once(tmp_path, has_own):
     )
     result = run_test(tmp_path, keys)
     assert result.stdout.count("[b]Mine.") == result.stdout.count("purpose:") == has_own
+
+
+def test_a_built_in_scenario_prints_the_summary_of_the_list(tmp_path):
+    result = decmesh("test", "one-way", "--set", "require=['fell == 1']", cwd=tmp_path)
+    assert SUMMARIES["one-way"] in result.stdout
 
 
 def test_a_violation_in_the_follow_up_has_its_time_boards_and_cause(tmp_path):
