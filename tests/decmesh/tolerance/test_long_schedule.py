@@ -18,8 +18,9 @@ run.duration_s = 20
 HARMLESS = '{ at_s = 0.35, do = "cut", link = "hip", duration_s = 0.01, every_s = 0.3, count = %d }'
 
 
-def explained(folder, culprit, count, *options, require=()):
+def explained(folder, culprit, count, *options, require=(), rule="hysteresis:Hysteresis"):
     text = f"{ROBOT}require = {list(require)}\nevent = [{HARMLESS % count}, {culprit}]"
+    text += f'\nelection = "{rule}"'
     (folder / "many.toml").write_text(text)
     found = json.loads(decmesh("explain", "many.toml", "--json", *options, cwd=folder).stdout)
     assert decmesh("test", found["file"], cwd=folder).returncode == ExitCode.VIOLATED
@@ -42,9 +43,10 @@ def test_a_failure_of_the_follow_up_is_reduced_too(tmp_path):
     assert [event["do"] for event in saved["event"]] == ["unplug"]
 
 
-def test_twenty_faults_get_the_full_search(tmp_path):
+@pytest.mark.parametrize(("rule", "count"), [("hysteresis:Hysteresis", 19), ("max-consensus", 60)])
+def test_twenty_faults_and_a_built_in_election_get_the_full_search(tmp_path, rule, count):
     cut = '{ at_s = 4.02, do = "cut", link = "hip", duration_s = 0.2 }'
-    _, saved = explained(tmp_path, cut, 19, require=["overlap_ms == 0"])
+    _, saved = explained(tmp_path, cut, count, require=["overlap_ms == 0"], rule=rule)
     (event,) = saved["event"]
     assert event["duration_s"] < 0.1
     assert "run" not in saved
