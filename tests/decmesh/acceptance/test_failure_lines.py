@@ -112,6 +112,25 @@ def test_overlapping_faults_are_listed_and_none_is_chosen(tmp_path):
     assert re.search(r"loss 10 %.* cut \(1.02 s", text)
 
 
+@pytest.mark.parametrize(
+    "event",
+    [
+        fault(0, "loss", 3, loss=0.1),
+        fault(0.5, "loss", 2, loss=0.1),
+        fault(0, "cut", 3, link="knee-hip"),
+    ],
+)
+def test_a_rule_that_fails_by_itself_has_no_cause_in_a_coinciding_fault(tmp_path, event):
+    write_robot(tmp_path, "raft:Raft", "ring")
+    late = "self.board == 0 or now.epoch >= 10" if "0.5" in event else "True"
+    rule = FORGETFUL_MASTER.replace("self.board == self.first_epoch == 0", late)
+    (tmp_path / "raft.py").write_text(rule)
+    assert "led together" in violation(tmp_path, [])
+    text = violation(tmp_path, [event])
+    assert "led together" in text
+    assert "caused by" not in text
+
+
 def test_a_late_cut_is_not_blamed_for_a_leader_that_was_lost_long_before(tmp_path):
     write_robot(tmp_path, "raft:Raft", "ring")
     (tmp_path / "raft.py").write_text(FORGETFUL_MASTER)

@@ -5,11 +5,13 @@ one may only follow from the damage of the first.
 
 A fault is named as the cause only if it is the one candidate, and `leader_causes` connects it with
 the stretch too. Several candidates are listed, because only a repeat can decide between them.
+A custom rule can also fail by itself, so neither a random fault nor one that precedes its first
+decision is named as the cause.
 """
 
 from collections.abc import Iterable, Iterator
 
-from decmesh.metrics.injected.faults import CAUSES_MAX, fault_list
+from decmesh.metrics.injected.faults import CAUSES_MAX, Fault, FaultKind, fault_list
 from decmesh.metrics.measures.values import LONGEST_GAP, LONGEST_OVERLAP, legs_of
 from decmesh.metrics.network.leader_causes import Relation
 from decmesh.metrics.network.leader_count import (
@@ -97,7 +99,17 @@ def _reason(part: RunMetrics, stretch: Stretch) -> str:
     match part.leader_causes.candidates(stretch):
         case []:
             return "without a recent fault"
-        case [fault] if fault == cause.fault and fault.first_tick <= stretch.ticks.start:
+        case [fault] if fault == cause.fault and _is_evident(part, fault, stretch):
             return cause_text(cause, stretch)
         case faults:
             return f"during or just after {fault_list(part.trajectory, faults, CAUSES_MAX)}"
+
+
+def _is_evident(part: RunMetrics, fault: Fault, stretch: Stretch) -> bool:
+    assert part.leader_count is not None
+    if fault.first_tick > stretch.ticks.start:
+        return False
+    is_sudden = (
+        fault.kind is not FaultKind.LINK and fault.first_tick > part.leader_count.counted.start
+    )
+    return is_sudden or not part.trajectory.scenario.has_custom_election
