@@ -8,6 +8,9 @@ from typer.testing import CliRunner
 
 from decmesh.cli.application import app
 from decmesh.scenario.load import load
+from decmesh.scenario.prepare import prepare
+from decmesh.scenario.uses import INSPECT
+from decmesh.scenario.writing import scenario_text
 from protocol.robot.scenario import ScenarioError
 from protocol.wire.control_requests import PaceOrder
 from tests.decmesh.emulation import needs_emulator, needs_mujoco
@@ -173,6 +176,7 @@ ARGUMENTS = {
     "run --twin": "run paper --twin",
     "run --pace": "run paper --pace 1",
     "deploy": "deploy paper --to packed",
+    "new --tests": "new --tests robot.toml",
     "paper": "paper",
     "measure te": "measure te",
     "measure posture": "measure posture",
@@ -227,6 +231,12 @@ def test_a_command_rejects_the_feature(feature, command, tmp_path, monkeypatch):
     (tmp_path / "broadcast.toml").write_text(BROADCAST_ROBOT, encoding="utf-8")
     for pattern, *settings in COMMAND_FEATURES[feature]:
         arguments = shlex.split(ARGUMENTS.get(command, f"{command} paper"))
-        result = CliRunner().invoke(app, [*arguments, *(f"--set={each}" for each in settings)])
+        if command == "new --tests":  # It has no --set, and needs custom code.
+            code = [] if STEP in settings else [PYTHON]
+            base, tables, _ = prepare("paper", [*settings, *code], INSPECT).written
+            (tmp_path / "robot.toml").write_text(scenario_text(tables, base, tmp_path))
+        else:
+            arguments += [f"--set={each}" for each in settings]
+        result = CliRunner().invoke(app, arguments)
         assert result.exit_code != 0
         assert re.search(pattern, f"{result.output} {result.exception}"), result.output
