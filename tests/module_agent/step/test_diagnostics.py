@@ -40,7 +40,7 @@ def test_frames_are_padded_and_a_run_prints_warnings(project, capsys):
 @pytest.mark.slow
 @needs_compiler
 def test_check_reports_a_fault_of_the_first_step(project):
-    with pytest.raises(ScenarioError, match=r"board\.hip: faults in tick .* has 32 bytes"):
+    with pytest.raises(ScenarioError, match=r"board\.knee: faults in tick .* has 32 bytes"):
         check(str(project / "robot.toml"), ["bus.kind=can"])
 
 
