@@ -27,6 +27,8 @@ WINDOWS_MIN, WINDOWS, WINDOW_S = 3, 12, 1.0
 Other load may slow any window, so the test adds windows until one shows the required rate.
 """
 REQUESTS_PER_S, FRAMES_PER_S = 300, 2000
+HUNG_FRAMES_PER_S = 20_000
+"""The data between two queue checks grows with the rate, which must not depend on the host."""
 UPRIGHT = [f"board.{i}.initial_deg=0" for i in range(3)]
 
 
@@ -137,7 +139,7 @@ def test_receive_queue_stays_bounded_while_a_controller_hangs(
                 publisher.put(payloads[sent % len(payloads)])
             sent += 1
 
-        with flood(send_garbage, None):
+        with flood(send_garbage, HUNG_FRAMES_PER_S):
             eventually(lambda: sent > 200_000, timeout_s=120.0)
         assert resident_mb(knee) - before_mb < GROWTH_MB_MAX
         go.touch()
