@@ -1,6 +1,7 @@
 """Tests that garbage on every key and port changes neither the trajectory nor memory use."""
 
 import json
+import operator
 import random
 import re
 import signal
@@ -39,9 +40,15 @@ from tests.system.rig import (
 )
 
 PAYLOADS = 40_000
+BATCH = 500
+"""Payloads per tick, at most.
+
+Each waiting sample keeps a receive buffer of Zenoh, and the plant's full queues take about 60 MB.
+Without this limit, the host's scheduling would decide how far they fill.
+"""
 SETTINGS = ("run.duration_s=3",)
 GROWTH_MB_MAX = 30.0
-"""Far below the size of 100,000 retained payloads, and far above the allocator's slack."""
+"""Far below the size of the payloads if they were retained, and far above the allocator's slack."""
 
 
 def garbage(rng: random.Random) -> Iterator[bytes]:
@@ -98,7 +105,22 @@ def wait_for_subscribers(session: zenoh.Session, key_names: list[str]) -> None:
 
 
 def resident_mb(process: Process) -> float:
-    return psutil.Process(process.pid).memory_info().rss / 2**20
+    """Return the memory in use, which is 0 after the end of the process."""
+    try:
+        return psutil.Process(process.pid).memory_info().rss / 2**20
+    except psutil.NoSuchProcess:
+        return 0.0
+
+
+def wait_for_next_tick(session: zenoh.Session, rig_name: str) -> None:
+    """Wait until the plant has handled the queued frames and closed a tick, or has ended."""
+
+    def ticks() -> list[int]:
+        replies = session.get(keys.status(rig_name), timeout=TIMEOUT_S)
+        return [json.loads(reply.ok.payload.to_bytes())["tick"] for reply in replies if reply.ok]
+
+    first = ticks()
+    eventually(lambda: not first or ticks() != first)
 
 
 def last_counters(answers: list[bytes]) -> dict[str, int]:
@@ -113,7 +135,7 @@ def test_garbage_on_every_key_changes_nothing(make_rig: Callable[..., Rig]) -> N
     boards = [rig.board(joint) for joint in rig.scenario.joints]
     eventually(lambda: has_started(plant))
     processes = [plant, *boards]
-    before = [resident_mb(process) for process in processes]
+    before, growth_mb = [resident_mb(process) for process in processes], []
     payloads, all_keys = garbage(random.Random(1)), every_key(rig)
     with attacker(rig_of(rig.scenario)) as session:
         name = rig.scenario.rig.name
@@ -124,14 +146,14 @@ def test_garbage_on_every_key_changes_nothing(make_rig: Callable[..., Rig]) -> N
         full_speed(rig.address, plant)
         for i in range(PAYLOADS):
             session.put(all_keys[i % len(all_keys)], next(payloads))
-            if i % 500 == 0:
+            if i % BATCH == BATCH - 1:
                 for key in (keys.ENROL, keys.control(name)):
                     session.get(key, payload=next(payloads), timeout=0.5)
-        after = [resident_mb(process) for process in processes if process.poll() is None]
+                wait_for_next_tick(session, name)
+                growth_mb += map(operator.sub, map(resident_mb, processes), before)
     assert [process.wait(TIMEOUT_S) for process in processes] == [0, 0, 0, 0], output_of(plant)
     assert not any("Traceback" in output_of(process) for process in processes)
-    for before_mb, after_mb in zip(before, after, strict=False):
-        assert after_mb - before_mb < GROWTH_MB_MAX
+    assert max(growth_mb) < GROWTH_MB_MAX
     run = read_run(rig.folder)
     assert run is not None
     assert run.state_sha256 == twin_digest(*SETTINGS)
