@@ -16,6 +16,7 @@ import zenoh
 
 from protocol.process.addresses import DialError, addresses, name_problem
 from protocol.process.connections import hold_udp_port
+from protocol.process.stop_signals import uninterruptible
 from protocol.process.streams import one_line
 from protocol.wire.wiring import ProcessAddress
 
@@ -139,7 +140,7 @@ def _wait_until_lost(session: zenoh.Session) -> None:
         if event.kind == zenoh.SampleKind.DELETE:
             lost.set()
 
-    callback = zenoh.handlers.Callback(on_event, drop=lost.set, indirect=False)
+    callback = zenoh.handlers.Callback(uninterruptible(on_event), drop=lost.set, indirect=False)
     with session.info.declare_transport_events_listener(callback):
         if session.info.transports():
             lost.wait()

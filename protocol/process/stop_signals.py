@@ -2,7 +2,8 @@
 
 A stop request raises `StoppedError` at an arbitrary point in the main thread. Code that must not be
 interrupted, such as closing and recording a tick, runs `with signals_deferred:`, which raises the
-exception at the end of the block.
+exception at the end of the block. A callback whose caller discards exceptions is wrapped in
+`uninterruptible`.
 """
 
 import os
@@ -12,9 +13,11 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from traceback import walk_stack
 from types import FrameType
+from typing import TypeVar
 
 from protocol.process.exit_codes import ExitCode
 
@@ -31,6 +34,7 @@ START_TIMEOUT_S = 5.0
 RESTARTING = "timed out while joining the network; restarting"
 _IGNORED_WHILE_PENDING = {f"Signal {each:d} ignored due to race condition" for each in STOP_SIGNALS}
 """Python reports these errors for a second stop signal that arrives together with the first."""
+_Message = TypeVar("_Message")
 
 
 def _working_folder() -> Path:
@@ -77,6 +81,20 @@ signals_deferred = SignalDeferral()
 """The process-wide instance."""
 
 
+def uninterruptible(callback: Callable[[_Message], None]) -> Callable[[_Message], None]:
+    """Return a callback that postpones a stop request until it has returned.
+
+    Zenoh can run a direct callback on the main thread, within a call such as `get`. It only logs
+    the callback's exceptions, so the process would continue, and ignore all further signals.
+    """
+    return partial(_call_uninterrupted, callback)
+
+
+def _call_uninterrupted(callback: Callable[[_Message], None], message: _Message) -> None:
+    """Mark the call stack. A flag would not do: a signal can arrive before the first statement."""
+    callback(message)
+
+
 def stop_on_signals() -> None:
     """Raise `StoppedError` in the main thread on the first of `STOP_SIGNALS`; ignore later ones.
 
@@ -86,7 +104,8 @@ def stop_on_signals() -> None:
 
     def stop(_number: int, frame: FrameType | None) -> None:
         # On a busy host, the repeat can arrive before the hook has returned, and be lost there.
-        if any(each.f_code is repeat_lost_stop.__code__ for each, _ in walk_stack(frame)):
+        discarding = _call_uninterrupted.__code__, repeat_lost_stop.__code__
+        if any(each.f_code in discarding for each, _ in walk_stack(frame)):
             _stop_later()
             return
         ignore_signals()

@@ -24,6 +24,7 @@ from decmesh.conformance.script import Cue, Input, Reaction, Reply, Script
 from decmesh.launch.programs import board_command
 from decmesh.launch.rigs import claim
 from module_agent.process.network import is_up, publisher
+from protocol.process.stop_signals import uninterruptible
 from protocol.process.streams import child_environment
 from protocol.robot.scenario import Scenario, Security, canonical, for_boards, run_id
 from protocol.wire import keys
@@ -120,8 +121,8 @@ class _Harness:
         self._token: zenoh.LivelinessToken | None = self._declare_token()
 
     def _enqueue_callback(self, kind: int) -> "zenoh.handlers.Callback[Any]":
-        put = self._arrived.put
-        return zenoh.handlers.Callback(lambda content: put((kind, content)), indirect=False)
+        enqueue = uninterruptible(lambda content: self._arrived.put((kind, content)))
+        return zenoh.handlers.Callback(enqueue, indirect=False)
 
     def _declare_token(self) -> zenoh.LivelinessToken:
         return self._session.liveliness().declare_token(keys.plant_alive(self._rig))

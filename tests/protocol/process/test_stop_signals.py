@@ -1,10 +1,14 @@
 """Any number of stop signals raises one exception, never inside a deferred block."""
 
+import _thread
+import operator
 import os
 import signal
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -14,6 +18,7 @@ from protocol.process.stop_signals import (
     StoppedError,
     signals_deferred,
     stop_on_signals,
+    uninterruptible,
 )
 
 STUCK_ONCE = """
@@ -103,6 +108,16 @@ def test_exception_in_the_block_takes_precedence_over_the_stop() -> None:
     with pytest.raises(ZeroDivisionError), signals_deferred:  # noqa: PT012 - as above
         signal.raise_signal(signal.SIGINT)
         _ = 1 / 0
+
+
+def test_stop_that_is_pending_before_a_callback_follows_the_callback() -> None:
+    """`map` runs no bytecode between the two calls, as in a library that calls back."""
+    received = []
+    calls = _thread.interrupt_main, partial(uninterruptible(received.append), "message")
+    with pytest.raises(StoppedError):  # noqa: PT012 - the stop comes a moment later
+        list(map(operator.call, calls))
+        time.sleep(60.0)
+    assert received == ["message"]
 
 
 def test_process_stuck_at_start_up_restarts(tmp_path: Path) -> None:

@@ -25,7 +25,7 @@ from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.stalls import RetransmissionTimer
 from module_agent.process.network import END, MATCHING, PLANT, REPLY, BoardNetwork, is_up, publisher
 from protocol.process.receive_queue import ReceiveQueue
-from protocol.process.stop_signals import restarted_when_stuck
+from protocol.process.stop_signals import restarted_when_stuck, uninterruptible
 from protocol.process.streams import one_line
 from protocol.wire import keys
 from protocol.wire.enrolment import EnrolmentRequest, decode_reply, encode_enrolment
@@ -119,10 +119,10 @@ class Bridge:
         self._private.declare_queryable(keys.ENROL, self._queued(self._on_request))
 
     def _queued(self, handler: Callable[[Any], None]) -> "zenoh.handlers.Callback[Any]":
-        return zenoh.handlers.Callback(
-            lambda content: self.events.put_event(handler, (handler, content), limit=PENDING_MAX),
-            indirect=False,
-        )
+        def enqueue(content: Any) -> None:
+            self.events.put_event(handler, (handler, content), limit=PENDING_MAX)
+
+        return zenoh.handlers.Callback(uninterruptible(enqueue), indirect=False)
 
     def _on_payload(self, handler: Callable[[bytes], None]) -> "zenoh.handlers.Callback[Any]":
         return self._queued(lambda sample: handler(sample.payload.to_bytes()))
