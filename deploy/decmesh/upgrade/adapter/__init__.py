@@ -1,1 +1,0 @@
-"""Adapter that runs a board program written for wire 1 in a current robot."""
