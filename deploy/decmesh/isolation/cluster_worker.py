@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 from decmesh.failure import FailedError
 from decmesh.isolation.machine_errors import MachineError, machine_checked
 from decmesh.isolation.workers import LocalPool
-from protocol.checked_sources import changed_sources, digest_id
+from protocol.checked_sources import changed_sources, revision
 from protocol.edits import Edits, active_edits, edits_text
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
@@ -38,13 +38,13 @@ class Reply(NamedTuple):
 class Sources(NamedTuple):
     """The revision of the simulation in an installation."""
 
-    digest: str
+    revision: str
     edits: Edits
 
 
 def installed_sources() -> Sources:
     """Return the sources that a new process runs."""
-    return Sources(digest_id(), active_edits(changed_sources()))
+    return Sources(revision(), active_edits(changed_sources()))
 
 
 _child_sources = cache(installed_sources)
