@@ -58,9 +58,9 @@ def test_the_result_is_printed_even_if_the_disk_is_full(
     capsys: pytest.CaptureFixture[str], *, as_json: bool
 ) -> None:
     def write() -> list[Path]:
-        raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), "out/te.csv")
+        raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), "out/runs.csv")
 
-    with pytest.raises(FailedError, match=r"^cannot write to out/te\.csv: No space left") as caught:
+    with pytest.raises(FailedError, match=r"^cannot write to out/runs\.csv: No space") as caught:
         print_result({"runs": [1, 2]}, [table(), "A legend."], write, as_json=as_json)
     assert caught.value.code == ExitCode.NO_OUTPUT
     output = capsys.readouterr().out

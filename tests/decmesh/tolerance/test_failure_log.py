@@ -108,7 +108,7 @@ def test_a_claim_stays_refuted_while_its_fault_fails(tmp_path: Path) -> None:
     first = tested()
     assert first.finding
     assert tested() == first
-    (out / FILE).unlink()  # As in the folder of an earlier release.
+    (out / FILE).unlink()
     # Two runs leave none for the search.
     assert tested("motor-stuck knee=1ms", runs=2).status == "unconfirmed"
     assert not first.finding.scenario.exists()

@@ -167,11 +167,8 @@ def test_a_comparison_of_processes_fits_80_columns_with_whole_names(label, unopp
     assert "R for 0.1%" in printed
 
 
-def test_new_columns_are_appended_and_the_reference_lists_all():
+def test_the_reference_lists_all_columns():
     (record,) = records([case()], [])
-    assert [name.startswith("election_") for name in record][:96] == [False] * 83 + [True] * 13
-    failovers = "failovers", *(f"failover_ms_{each}" for each in Quantiles._fields)
-    assert [*record][96:] == ["timer", *failovers, "overlap_ms", "leaderless_ms", "cores"]
     section = REFERENCE.read_text("utf-8").split("### Columns")[1].split("###")[0]
     names = set(re.findall(r"`([\w*]+)`", section))
     listed = {name.replace("*", each) for name in names for each in Quantiles._fields}

@@ -169,7 +169,7 @@ def test_an_outage_that_outlasts_the_sample_counts():
     assert leadership.leaderless_ticks >= OUTAGE_PERIODS_MAX * case.period_ticks
 
 
-def test_a_case_survives_its_journal_and_others_store_nothing_new():
+def test_a_case_survives_its_journal_and_only_a_timed_one_stores_leadership():
     timed = EpochBatch(timed_case("line", 2, "quorum", "plant"), 0, 12)
     result = run_batch(timed)
     assert (
