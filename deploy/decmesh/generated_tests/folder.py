@@ -152,7 +152,7 @@ def _inputs(scenario: Scenario) -> str:
 def _origin(file: Path, folder: Path) -> _Origin | None:
     """Return None for a file that is not generated."""
     try:
-        text = read_text(file, FILE_BYTES_MAX).replace("\r\n", "\n") if file.is_file() else ""
+        text = read_text(file, FILE_BYTES_MAX) if file.is_file() else ""
     except (OSError, TextFileError):
         return None
     if (stamp := _STAMP.match(text)) is None:

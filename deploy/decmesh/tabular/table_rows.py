@@ -6,7 +6,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from protocol.process.text_file import TextFileError, read_text
+from decmesh.user_text import read_user_text
+from protocol.process.text_file import TextFileError
 
 FILE_BYTES_MAX = 16 << 20
 TITLE_LINES_MAX, TITLE_CHARACTERS_MAX = 1000, 200_000
@@ -51,7 +52,7 @@ class TableRow(NamedTuple):
 def read_table_text(path: Path) -> str:
     """Read the text of a table. Raises OSError and `TableError`."""
     try:
-        return read_text(path, FILE_BYTES_MAX, legacy=True)
+        return read_user_text(path, FILE_BYTES_MAX)
     except TextFileError as error:
         raise TableError(str(error)) from error
 

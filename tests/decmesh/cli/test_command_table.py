@@ -31,7 +31,7 @@ def modules_loaded_by(*argv: str) -> set[str]:
 def test_the_own_options_import_no_command(option: str) -> None:
     loaded = modules_loaded_by(option)
     assert "decmesh.cli.command_table" in loaded
-    assert not loaded & {"msgspec", "psutil", *ENTRIES.values()}
+    assert not loaded & {"bs4", "msgspec", "psutil", *ENTRIES.values()}
 
 
 @pytest.mark.slow

@@ -258,7 +258,7 @@ def test_a_missing_base_is_reported_with_the_extending_file(
     [
         (b"[run\n", "invalid TOML: "),
         (b"[run]\nseed = 1\nseed = 2\n", "invalid TOML: "),
-        (b"description = '\xff'\n", "cannot be read: "),
+        (b"description = '\xff\0'\n", "cannot be read: "),
     ],
 )
 def test_invalid_toml_gives_a_one_line_error(content: bytes, message: str, tmp_path: Path) -> None:
@@ -273,6 +273,13 @@ def test_a_byte_order_mark_is_ignored(tmp_path: Path) -> None:
     marked = tmp_path / "paper.toml"
     marked.write_bytes(codecs.BOM_UTF8 + (SCENARIOS / "paper.toml").read_bytes())
     assert load(str(marked)) == load("paper")
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-32", "cp1252"])
+def test_other_encodings_give_the_same_text(encoding: str, tmp_path: Path) -> None:
+    path = tmp_path / "mine.toml"
+    path.write_text('extends = "paper"\ndescription = "Hüfte 5°"\n', encoding)
+    assert load(str(path)).description == "Hüfte 5°"
 
 
 def test_a_folder_is_rejected_as_a_scenario(tmp_path: Path) -> None:

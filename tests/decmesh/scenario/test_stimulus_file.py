@@ -27,7 +27,7 @@ def read(folder, content, unit="m"):
 @pytest.mark.parametrize(
     "content",
     [
-        *(PLAIN.encode(code) for code in ("utf-8-sig", "utf-16", "utf-16-be", "utf-32")),
+        *(PLAIN.encode(code) for code in ("utf-8-sig", "utf-16", "utf-32")),
         gzip.compress(PLAIN.encode(), mtime=0),
         f"Müller, 2024\n\n{PLAIN}".encode("cp1252"),
         *(PLAIN.replace(",", delimiter) for delimiter in ("\t", "  ", " | ", ", ")),

@@ -79,7 +79,7 @@ def test_a_damaged_line_is_reported_and_hides_no_other(tmp_path: Path, capfd) ->
     assert "3 invalid lines (first: line 1)" in capfd.readouterr().err
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 def test_a_log_that_an_editor_saved_loses_no_entry(encoding: str, tmp_path: Path) -> None:
     first, second = (LoggedFailure(StoredFault(), origin) for origin in ("hüfte-", "knie-"))
     FailureLog(tmp_path, []).add(first)
@@ -88,6 +88,17 @@ def test_a_log_that_an_editor_saved_loses_no_entry(encoding: str, tmp_path: Path
     for failure in (first, second):
         FailureLog(tmp_path, []).add(failure)
     assert FailureLog(tmp_path, []).earlier == [first, second]
+
+
+def test_a_log_in_another_encoding_is_reported_and_kept(
+    tmp_path: Path, capfd: pytest.CaptureFixture[str]
+) -> None:
+    failure = LoggedFailure(StoredFault(), "knee-")
+    (tmp_path / FILE).write_bytes(saved := '{"fault":{}}\r\n'.encode("utf-16"))
+    FailureLog(tmp_path, []).add(failure)
+    assert "save the file as UTF-8" in capfd.readouterr().err
+    assert (tmp_path / FILE).read_bytes().startswith(saved)
+    assert FailureLog(tmp_path, []).earlier == [failure]
 
 
 def test_a_scenario_skips_the_failures_of_the_others_in_its_test(tmp_path: Path) -> None:

@@ -4,7 +4,6 @@ MuJoCo reads neither ASCII STL nor COLLADA, and rejects large or flat meshes.
 """
 
 import re
-from codecs import BOM_UTF8, BOM_UTF16_BE, BOM_UTF16_LE
 from os.path import isfile
 from pathlib import Path
 
@@ -13,6 +12,7 @@ import numpy as np
 from decmesh.bodies.robot_import.collada import collada_vertices
 from decmesh.bodies.robot_import.packages import mesh_paths
 from decmesh.tabular.columns import Floats
+from decmesh.user_text import decode_text
 
 BYTES_MAX = 32 << 20
 STL_HEADER_BYTES = 84
@@ -76,20 +76,15 @@ def _stl_vertices(content: bytes) -> Floats:
     if len(content) >= STL_HEADER_BYTES + count * _TRIANGLE.itemsize:
         triangles = np.frombuffer(content, _TRIANGLE, count, STL_HEADER_BYTES)
         return triangles["corners"].reshape(-1, 3).astype(float)
-    if "endsolid" not in (text := _decoded(content)):
+    if "endsolid" not in (text := decode_text(content).lower()):
         raise ValueError("truncated")
     return _listed_vertices(text, "vertex")
 
 
 def _obj_vertices(content: bytes) -> Floats:
-    if not re.search(r"^[ \t]*f\s", text := _decoded(content), re.MULTILINE):
+    if not re.search(r"^[ \t]*f\s", text := decode_text(content).lower(), re.MULTILINE):
         raise ValueError("no faces")
     return _listed_vertices(text, "v")
-
-
-def _decoded(content: bytes) -> str:
-    encoding = "utf-16" if content.startswith((BOM_UTF16_LE, BOM_UTF16_BE)) else "utf-8"
-    return content.removeprefix(BOM_UTF8).decode(encoding, "replace").replace("\r", "\n").lower()
 
 
 def _listed_vertices(text: str, keyword: str) -> Floats:

@@ -19,7 +19,8 @@ from decmesh.bodies.robot_import.places import (
     place_text,
 )
 from decmesh.bodies.robot_import.xacro_elements import reject_unexpanded
-from protocol.process.text_file import TextFileError, read_text
+from decmesh.user_text import read_user_text
+from protocol.process.text_file import TextFileError
 
 BYTES_MAX = 20 << 20
 INCLUDES_MAX = 200
@@ -30,7 +31,7 @@ _IGNORED = re.compile(r"<!--.*?(?:-->|\Z)|<\?xml\s[^<>]*>", re.DOTALL)
 def file_text(path: Path) -> str:
     """Read and decode a robot file. Raises `OSError` and `RobotError`."""
     try:
-        return read_text(path, BYTES_MAX, legacy=True)
+        return read_user_text(path, BYTES_MAX)
     except TextFileError as error:
         raise RobotError(f"expected a URDF or MuJoCo XML file, but {error}") from error
 

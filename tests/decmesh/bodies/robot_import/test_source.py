@@ -21,7 +21,7 @@ def mass_kg(text, **options):
     return pytest.approx(sum(body.mass_kg for body in read(text, **options).bodies))
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32", "cp1252"])
 def test_common_encodings_and_xml_deviations_are_accepted(encoding, tmp_path):
     head = f'\n<?xml version="1.0" encoding="{encoding}"?><!-- a -- b <include file="x"/> -->'
     text = head + urdf().replace("trunk", "Körper").replace("<robot ", NAMESPACE)
