@@ -60,7 +60,6 @@ def test_a_scenario_needs_no_built_in_base(tmp_path: Path):
     assert folder_of(file) == file.parent
 
 
-@pytest.mark.parametrize("by_joint", [False, True])
 @pytest.mark.parametrize(
     "settings",
     [
@@ -71,10 +70,10 @@ def test_a_scenario_needs_no_built_in_base(tmp_path: Path):
         ["election=program:Program", "election.params.command=cat"],
     ],
 )
-def test_a_written_file_finds_the_program_after_a_move(tmp_path: Path, settings, by_joint):
+def test_a_written_file_finds_the_program_after_a_move(tmp_path: Path, settings):
     file, folder = project(tmp_path / "a"), tmp_path / "a" / "findings"
     folder.mkdir()
-    text = scenario_text(tree_of(str(file), settings), file, folder, by_joint=by_joint)
+    text = scenario_text(tree_of(str(file), settings), file, folder)
     (folder / "one.toml").write_text(text)
     moved = file.parent.rename(tmp_path / "moved")
     sources = load(str(moved / "findings/one.toml")).rig.sources
