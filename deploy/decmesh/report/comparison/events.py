@@ -3,11 +3,10 @@
 from collections.abc import Iterator
 from operator import itemgetter
 
-from decmesh.scenario.inverse_events import TimedCommand, event_tables
+from decmesh.scenario.inverse_events import event_tables
 from decmesh.scenario.schema.units import Table, duration
 from protocol.robot.biped import SEGMENTS, SIDES
 from protocol.robot.cables import Cables
-from protocol.robot.events import LinkCommand, LinkRepair
 from protocol.robot.leader_events import LeaderEvent, role_names
 from protocol.robot.scenario import Scenario
 
@@ -19,7 +18,7 @@ def usual_events(recorded: list[Table], scenario: Scenario) -> list[Table]:
     """Undo the expansion of durations, of the leader's role and of events for both legs."""
     if scenario.realtime is not None:
         recorded = list(_without_echoes(recorded))
-    tables = _with_durations(_with_link_durations(recorded, scenario), scenario.run.tick_s)
+    tables = _with_durations(recorded, scenario.run.tick_s)
     for event in scenario.leader_events:
         # A fault of the leader's cables keeps the links that it has addressed.
         if not (event.action.is_end or isinstance(event.action.command, Cables)):
@@ -40,23 +39,6 @@ def _without_echoes(tables: list[Table]) -> Iterator[Table]:
                 continue
             latest[table["joint"]] = table["do"]
         yield table
-
-
-def _with_link_durations(tables: list[Table], scenario: Scenario) -> list[Table]:
-    """Join each timed link fault with its end, which earlier releases recorded as two events."""
-    own: list[TimedCommand] = [
-        (event.tick, event.command)
-        for event in scenario.events
-        if isinstance(event.command, LinkCommand)
-    ]
-    has_heal = any(isinstance(command, LinkRepair) for _, command in own)
-    if scenario.rig.link_schedule is not None or has_heal:
-        return tables
-    apart = [table for entry in own for table, _ in event_tables([entry], scenario)]
-    if not all(table in tables for table in apart):
-        return tables
-    joined = [table for table, _ in event_tables(own, scenario)]
-    return [*joined, *(table for table in tables if table not in apart)]
 
 
 def _with_durations(tables: list[Table], tick_s: float) -> list[Table]:

@@ -4,11 +4,11 @@ import random
 from collections import Counter
 
 import pytest
-from msgspec import UNSET, structs
+from msgspec import UNSET, structs, to_builtins
 
 import decmesh
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up import FollowUpPolicy, stored_judging
 from decmesh.metrics.judging.kinds import Category
 from decmesh.metrics.judging.open_stretches import open_measures
 from decmesh.metrics.judging.requirements import judged
@@ -115,7 +115,8 @@ def test_a_fall_does_not_end_a_gap(duration_s):
 @slow
 def test_a_follow_up_of_an_earlier_release_is_judged_by_its_final_stretch():
     analysis = RunAnalysis(chain(cut(0.55), duration_s=1), follow_up=FollowUpPolicy.BUILT_IN)
-    stored = structs.replace(analysis.follow_up, open_measures=UNSET)
+    fields = to_builtins(structs.replace(analysis.follow_up, open_measures=UNSET))
+    stored = stored_judging({"judging": {"follow_up": fields}}).follow_up
     assert open_measures(analysis, stored, []) == ["leaderless_ms"]
 
 

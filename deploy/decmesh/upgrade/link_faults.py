@@ -1,0 +1,23 @@
+"""Upgrade of link faults that were recorded without `rig.link_schedule`, as two events each."""
+
+from decmesh.scenario.inverse_events import TimedCommand, event_tables
+from decmesh.scenario.schema.units import Table
+from protocol.robot.events import LinkCommand, LinkRepair
+from protocol.robot.scenario import Scenario
+
+
+def with_link_durations(tables: list[Table], scenario: Scenario) -> list[Table]:
+    """Join each timed link fault among a recording's `[[event]]` tables with its end."""
+    own: list[TimedCommand] = [
+        (event.tick, event.command)
+        for event in scenario.events
+        if isinstance(event.command, LinkCommand)
+    ]
+    has_heal = any(isinstance(command, LinkRepair) for _, command in own)
+    if scenario.rig.link_schedule is not None or has_heal:
+        return tables
+    apart = [table for entry in own for table, _ in event_tables([entry], scenario)]
+    if not all(table in tables for table in apart):
+        return tables
+    joined = [table for table, _ in event_tables(own, scenario)]
+    return [*joined, *(table for table in tables if table not in apart)]

@@ -1,0 +1,46 @@
+"""Stored follow-ups and link faults are read in the current form."""
+
+from pathlib import Path
+
+import pytest
+
+from decmesh.metrics.judging.follow_up import StoredJudging, stored_judging
+from decmesh.recording.reading import read_recording
+from decmesh.recording.recorded_events import recorded_tables
+from decmesh.upgrade.follow_ups import upgrade_judging
+from decmesh.upgrade.link_faults import with_link_durations
+
+STORED = Path(__file__).parent / "recordings"
+
+
+def test_withdrawn_messages_become_their_faults():
+    warnings = [("weak", [("motor", 0, 5), ("motor", 1, 5)]), ("cut", [("cut", None, 9)])]
+    stored = {"strict": True, "follow_up": {"withdrawn": ["weak"]}}
+    assert upgrade_judging(stored, warnings) == {
+        "strict": True,
+        "follow_up": {"acted_later": [("motor", 0, 5), ("motor", 1, 5)]},
+    }
+    assert stored["follow_up"] == {"withdrawn": ["weak"]}
+
+
+def test_final_stretches_become_open_measures():
+    stretches = [[1.0, 6.0, "several", "left", False], [1.0, 6.0, "varying", "right", False]]
+    facts = {"judging": {"follow_up": {"simulated_s": 5.0, "leaderless": stretches}}}
+    assert stored_judging(facts).follow_up.open_measures == ("left_overlap_ms", "overlap_ms")
+
+
+@pytest.mark.parametrize("follow_up", [1, {"withdrawn": 1}, {"leaderless": [1, [0, 0, [], 0]]}])
+def test_a_damaged_follow_up_is_ignored(follow_up):
+    assert stored_judging({"judging": {"follow_up": follow_up}}) == StoredJudging()
+
+
+@pytest.mark.slow
+def test_the_two_events_of_a_timed_link_fault_are_joined():
+    recording = read_recording(STORED / "b96ceff/lockstep")
+    scenario = recording.trajectory.scenario
+    apart = recorded_tables(recording, scenario.run.ticks)["event"]
+    joined = with_link_durations(apart, scenario)
+    assert [table for table in joined if table not in apart] == [
+        {"at_s": 0.07, "do": "cut", "link": "knee-hip", "duration_s": 0.05}
+    ]
+    assert len(joined) == len(apart) - 1
