@@ -55,7 +55,7 @@ def step_param_problems(params: Mapping[str, object]) -> Iterator[str]:
 def rounded_param_problems(params: Mapping[str, object]) -> Iterator[str]:
     """Yield an error for each integer that `decmesh_param` would return with another value.
 
-    This applies to new runs only, because earlier recordings may contain such a parameter.
+    This applies to new runs only: a replay must accept every recorded value.
     """
     for name, value in params.items():
         if isinstance(value, int) and (arrives := int(unpack("f", pack("f", value))[0])) != value:

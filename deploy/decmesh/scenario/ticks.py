@@ -56,7 +56,7 @@ def one_per_tick(due_ticks: Iterable[int]) -> Iterator[int]:
     """Yield the tick of each command, given in order, if each takes one tick (S15).
 
     Unlike `execution_order`, this ignores start-ups. Its callers decide digests, accepted files,
-    seeded plans and the reading of earlier recordings, so their results must not change.
+    seeded plans and the reading of recordings, so their results must not change.
     """
     tick = -1
     for due_tick in due_ticks:

@@ -203,7 +203,7 @@ def _motion(column: SampledColumn, amplitude: Amplitude, size_max: float) -> Siz
 def _force(column: SampledColumn, force: float, *, normalise: bool) -> Points:
     values = _normalised(column)[1] if normalise else tuple(column.values)
     if values[0] == 0.0 and (normalise or max(values) - min(values) == 1.0):
-        return Points(column.interval_s, values)  # Keeps the digests of earlier releases.
+        return Points(column.interval_s, values)  # The digest depends on this form.
     peak = max(map(abs, values))
     if not 0.0 < peak <= min(FORCE_N_MAX / force, VALUE_MAX):
         raise ResolutionError(
