@@ -87,7 +87,10 @@ def handshake_problem(rig: Rig, role: str) -> str | None:
 def likely_cause(security: Security) -> str | None:
     """Return a hint for a process that waits in vain for a peer; None without authentication."""
     if security is Security.SECRET:
-        return "the likely cause is a different secret: use the same user and XDG_RUNTIME_DIR"
+        return (
+            "the likely cause is a different secret: use the same user and XDG_RUNTIME_DIR,"
+            " and the same release of decmesh"
+        )
     if security is Security.MTLS:
         return "the likely cause is a wrong certificate: use one set from decmesh keys"
     return None
