@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from pathlib import Path
 
 import pytest
 from typer.testing import CliRunner
@@ -10,18 +11,15 @@ import decmesh
 from decmesh.cli.application import app
 from decmesh.conformance.script_builders import ScriptedRobot
 from decmesh.conformance.suite import run_clauses
-from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
-from module_agent.assembly import assemble
 from module_agent.firmware.config import incarnation_config
 from module_agent.mcu.build import cached_firmware, export_sources, firmware_compilation
 from module_agent.mcu.cores import McuError
 from module_agent.mcu.image import load_image
 from protocol.process.exit_codes import ExitCode
-from protocol.robot.events import BasicBoard
-from protocol.robot.failsafe import BASIC, BASIC_BOARD_NOTE, EARLIER_RULES_NOTE, SECOND_RULES_NOTE
+from protocol.robot.failsafe import BASIC_BOARD_NOTE
 from protocol.robot.states import FAIL_OPERATIONAL, State
-from protocol.wire.wire_features import FAILSAFE_BITS_BY_RULES
+from protocol.wire.wire_features import FAILSAFE_BITS, ROLL, required_features
 from tests import commands
 from tests.decmesh.emulation import needs_emulator
 from tests.failsafe_faults import ANKLE, CUT, HIP, MODE
@@ -33,7 +31,8 @@ pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 NOTE = f"the board of hip {BASIC_BOARD_NOTE}"
 IGNORE_THE_MODE = "file.fail_operational = 0; board_begin("
-IGNORE_THE_REVISION = "file.failsafe_revised = 0; file.failsafe_guard_gain = 0.0; board_begin("
+EARLIER_BITS = 16 | 32
+EARLIER_RULES = "follows earlier fail-operational rules", "or set failsafe.mode=basic"
 
 
 def run(folder, *settings, options=()):
@@ -46,14 +45,13 @@ def run(folder, *settings, options=()):
 
 @pytest.fixture(scope="module")
 def elves(tmp_path_factory):
-    """Copy today's firmware, and build one without the mode and one with its first rules."""
+    """Copy today's firmware, and build one without the mode and one that declares earlier rules."""
     root = tmp_path_factory.mktemp("firmware")
     shutil.copy(cached_firmware("cortex-m7"), root / "current.elf")
     export_sources(root)
     main = root / "mcu" / "firmware.c"
     source = main.read_text()
-    earlier = source.replace(" | MAILBOX_REVISED_RULES", "")
-    main.write_text(earlier.replace("board_begin(", IGNORE_THE_REVISION))
+    main.write_text(source.replace("MAILBOX_FAIL_OPERATIONAL", str(EARLIER_BITS)))
     firmware_compilation("cortex-m7", root=root).build(root / "earlier.elf")
     source = source.replace("decmesh_features", "other_name")
     main.write_text(source.replace("board_begin(", IGNORE_THE_MODE))
@@ -83,20 +81,9 @@ def test_in_realtime_the_note_is_recorded_and_replays(tmp_path):
     assert replayed(folder)[1]["differences"] == []
 
 
-def test_a_holder_need_not_declare_the_mode():
-    """Its configuration has no `fail_operational`, so a conforming program omits the bit."""
-    pytest.importorskip("mujoco")
-    scenario = load("biped")
-    plant = Twin(scenario, assemble).lockstep.plant
-    modes = [plant.check_features(board, 0).operational for board in range(len(scenario.boards))]
-    assert modes == [False] * 6 + [True] * 6
-    noted = [event.board for event in plant.events if isinstance(event, BasicBoard)]
-    assert noted == [*range(6)]
-
-
 def test_an_ankle_without_the_mode_keeps_its_link_to_the_other_ankle():
     pytest.importorskip("mujoco")
-    config = incarnation_config(load("biped", ["link.loss=0.1"]), 0, None, BASIC)
+    config = incarnation_config(load("biped", ["link.loss=0.1"]), 0, None, basic=True)
     assert (config.failsafe, config.other_ankle) == (None, 3)
     assert "fail_operational" not in json.loads(config.file)
 
@@ -127,39 +114,73 @@ def test_a_custom_elf_runs_and_is_verified_in_the_mode_that_it_declares(
 @pytest.mark.parametrize("elf", ["current.elf", "basic.elf"])
 def test_conform_tests_an_elf_in_the_mode_that_it_declares(elf, elves):
     declares = elf == "current.elf"
-    assert load_image(elves / elf).features == FAILSAFE_BITS_BY_RULES[2] * declares
+    assert load_image(elves / elf).features == FAILSAFE_BITS * declares
     arguments = "--joint", "knee", "--set", MODE, "--ticks", "0"
     result = commands.decmesh("conform", elves / elf, *arguments)
     assert result.returncode == ExitCode.OK, result.stdout
     assert (BASIC_BOARD_NOTE in " ".join(result.stderr.split())) != declares
 
 
-@needs_emulator
-def test_an_elf_with_the_second_rules_is_noted_verified_and_tested_by_them(elves, tmp_path):
-    folder, elf, rules = tmp_path / "run", elves / "current.elf", "failsafe.rules=3"
-    chips = f"board.ankle.mcu={{core='cortex-m7', elf='{elf}'}}", "board.knee.mcu.core=cortex-m7"
-    output = run(folder, rules, *chips, options=["--twin"])
-    assert output.count(SECOND_RULES_NOTE) == 1
-    assert decmesh.load(folder).summary["failsafe"]["second_rules_boards"] == ["ankle"]
-    code, facts = replayed(folder)
-    assert (code, facts["foreign"][0]["proved"]) == (ExitCode.OK, True), facts
-    arguments = "--joint", "ankle", "--set", MODE, "--set", rules, "--ticks", "0"
-    result = commands.decmesh("conform", elf, *arguments)
-    assert result.returncode == ExitCode.OK, result.stdout
-    assert SECOND_RULES_NOTE in " ".join(result.stderr.split())
+def assert_rejected(result, code, *texts):
+    assert result.returncode == code, result.stderr
+    assert "Traceback" not in result.stderr
+    for text in texts:
+        assert text in " ".join(result.stderr.split())
+
+
+def run_with(folder, source, *settings, options=()):
+    arguments = [word for setting in (MODE, *settings) for word in ("--set", setting)]
+    return commands.decmesh("run", source, "--out", folder, *options, *arguments)
+
+
+def declaring(features, folder):
+    """Return the command of a copy of the smallest board that declares these features."""
+    python, source, configuration = SMALLEST
+    path = folder / "board.py"
+    path.write_text(Path(source).read_text().replace("*body)", f"*body, {features})"))
+    return [python, str(path), configuration]
 
 
 @needs_emulator
-def test_an_elf_with_the_first_rules_is_noted_verified_and_tested_by_them(elves, tmp_path):
-    folder, elf = tmp_path / "run", elves / "earlier.elf"
-    output = run(folder, f"board.ankle.mcu={{core='cortex-m7', elf='{elf}'}}", options=["--twin"])
-    assert output.count(f"the board of ankle {EARLIER_RULES_NOTE}") == 1
-    assert decmesh.load(folder).summary["failsafe"]["earlier_boards"] == ["ankle"]
-    code, facts = replayed(folder)
-    assert (code, facts["foreign"][0]["proved"]) == (ExitCode.OK, True), facts
-    result = commands.decmesh("conform", elf, "--joint", "ankle", "--set", MODE, "--ticks", "0")
-    assert result.returncode == ExitCode.OK, result.stdout
-    assert EARLIER_RULES_NOTE in " ".join(result.stderr.split())
+@pytest.mark.parametrize("options", [["--twin"], []], ids=["in-process", "processes"])
+def test_a_run_rejects_an_elf_with_earlier_rules(options, elves, tmp_path):
+    mcu = f"board.hip.mcu={{core='cortex-m7', elf='{elves / 'earlier.elf'}'}}"
+    result = run_with(tmp_path / "run", "paper", mcu, options=options)
+    assert_rejected(result, ExitCode.BAD_INPUT, "board.hip.mcu.elf", *EARLIER_RULES)
+
+
+@needs_emulator
+def test_conform_rejects_an_elf_with_earlier_rules_except_in_basic_mode(elves):
+    arguments = "conform", elves / "earlier.elf", "--joint", "knee", "--ticks", "0"
+    assert_rejected(commands.decmesh(*arguments, "--set", MODE), ExitCode.BAD_INPUT, *EARLIER_RULES)
+    assert commands.decmesh(*arguments).returncode == ExitCode.OK
+
+
+@needs_emulator
+def test_two_legs_reject_an_elf_without_the_roll(elves, tmp_path):
+    pytest.importorskip("mujoco")
+    mcu = f"board.left_hip.mcu={{core='cortex-m7', elf='{elves / 'current.elf'}'}}"
+    result = run_with(tmp_path / "run", "biped", mcu, options=["--twin"])
+    assert_rejected(result, ExitCode.BAD_INPUT, "roll (", "decmesh firmware")
+
+
+def test_the_plant_rejects_a_program_with_earlier_rules(tmp_path):
+    command = json.dumps(declaring(EARLIER_BITS, tmp_path))
+    result = run_with(tmp_path / "run", "paper", f"board.hip.command={command}")
+    assert_rejected(result, ExitCode.PEER_LOST, *EARLIER_RULES)
+
+
+def test_the_plant_of_two_legs_rejects_a_program_without_the_roll(tmp_path):
+    pytest.importorskip("mujoco")
+    command = json.dumps(declaring(required_features(load("biped")) & ~ROLL.bit, tmp_path))
+    result = run_with(tmp_path / "run", "biped", f"board.left_hip.command={command}")
+    assert_rejected(result, ExitCode.PEER_LOST, "lacks features: roll (", "upgrade decmesh")
+
+
+def test_conform_rejects_a_program_with_earlier_rules(tmp_path):
+    command = " ".join(declaring(EARLIER_BITS, tmp_path))
+    result = commands.decmesh("conform", command, "--joint", "hip", "--set", MODE)
+    assert_rejected(result, ExitCode.BAD_INPUT, *EARLIER_RULES)
 
 
 def test_conform_passes_the_example_board_in_a_fail_operational_scenario():

@@ -8,6 +8,7 @@ from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.stability.parts import with_parts
 from plant_server.hardware.sensors import Differentiator
+from plant_server.session.config import plant_config
 from tests.decmesh.tuning.random_bipeds import bent
 
 
@@ -23,15 +24,20 @@ def typical_run(*settings):
 
 
 @pytest.mark.slow
-def test_the_holders_have_a_limit_cycle_only_with_the_first_rules():
+def test_the_hysteresis_prevents_a_limit_cycle_of_the_holders(monkeypatch):
     push = 'event=[{at_s=0,do="push",segment="trunk",force_n=1,direction_deg=90,duration_s=4}]'
-    first, current = (typical_run(*bent(20), push, f"body.rules={rules}") for rules in (1, 2))
-    hip_roll = first.joints.index("left_hip_roll")
-    first_nm, current_nm = (
-        np.abs(np.diff(run.torques_nm[:, hip_roll])).sum() for run in (first, current)
+    filtered = typical_run(*bent(20), push)
+    monkeypatch.setattr(
+        "decmesh.launch.twin.plant_config",
+        lambda scenario: plant_config(scenario)._replace(rate_hysteresis=()),
     )
-    assert current_nm < 0.25 * first_nm
-    assert chatter(current) == []
+    plain = typical_run(*bent(20), push)
+    hip_roll = plain.joints.index("left_hip_roll")
+    plain_nm, filtered_nm = (
+        np.abs(np.diff(run.torques_nm[:, hip_roll])).sum() for run in (plain, filtered)
+    )
+    assert filtered_nm < 0.25 * plain_nm
+    assert chatter(filtered) == []
 
 
 @pytest.mark.slow

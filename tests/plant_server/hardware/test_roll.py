@@ -70,9 +70,7 @@ def test_the_roll_fails_alone_or_with_its_imu(sensor, pitch, roll):
     assert np.isfinite(after.roll).all()
 
 
-@pytest.mark.parametrize(
-    ("joint", "settings"), [("left_knee", []), ("hip", ["body.legs=1"]), ("hip", ["body.rules=1"])]
-)
+@pytest.mark.parametrize(("joint", "settings"), [("left_knee", []), ("hip", ["body.legs=1"])])
 def test_a_fault_of_a_missing_roll_reading_is_rejected(joint, settings):
     with pytest.raises(ScenarioError, match="has no roll"):
         biped(0.1, fault("roll", "off", joint), overrides=settings)
@@ -95,12 +93,9 @@ def test_stress_has_a_row_for_each_roll_reading():
     assert names == ["left_hip.roll", "right_hip.roll"]
 
 
-def test_the_rules_keep_the_digest_and_exclude_a_board_without_roll():
-    current, first = load("biped"), load("biped", ["body.rules=1"])
-    assert current.digest == first.digest
-    reason = missing_features(required_features(current), required_features(first))
-    assert ROLL.name in reason
-    assert "body.rules=1" in reason
+@pytest.mark.parametrize("settings", [[], ["body.rules=1"]])
+def test_two_legs_always_exclude_a_board_without_roll(settings):
+    assert ROLL.name in missing_features(required_features(load("biped", settings)), ~ROLL.bit)
 
 
 def test_the_roll_has_two_values_and_fits_beside_the_longest_command():

@@ -17,7 +17,7 @@ from protocol.wire.enrolment import (
     encode_enrolment,
 )
 from protocol.wire.frames import VERSION
-from protocol.wire.wire_features import FAILSAFE_BITS_BY_RULES, required_features
+from protocol.wire.wire_features import FAILSAFE_BITS, HOLDER_FAILSAFE_BIT, ROLL, required_features
 
 DIGEST, OTHER = b"\x11" * 32, b"\x22" * 32
 RUN = run_id(DIGEST)
@@ -196,21 +196,6 @@ def test_the_run_id_differs_from_the_former_run_of_its_boards() -> None:
     assert plant.decide(request(KNEE)).run_id == RUN + 1
 
 
-@pytest.mark.parametrize("stays", [False, True])
-def test_a_dispensable_feature_is_dropped_only_for_a_board_of_the_first_tick(stays) -> None:
-    adjacency = in_line(3).adjacency
-    plant = Enrolment(
-        rig="robot", joints=JOINTS, adjacency=adjacency, digest=DIGEST, features=3, dispensable=2
-    )
-    assert plant.decide(request(KNEE)).verdict == EnrolmentVerdict.WRONG_VERSION
-    assert plant.decide(request(KNEE)._replace(features=1)).verdict == EnrolmentVerdict.ACCEPTED
-    if not stays:
-        plant.evict(KNEE)
-    assert plant.begin() == ["knee"] * stays
-    late = plant.decide(request(HIP)._replace(features=1))
-    assert (late.verdict == EnrolmentVerdict.ACCEPTED) == stays
-
-
 def test_a_run_that_has_begun_keeps_its_id() -> None:
     """An evicted board that enrols again reports the current run as its former one."""
     plant = enrolment()
@@ -242,21 +227,40 @@ def test_a_board_must_declare_the_features_that_change_the_frames(name, settings
     assert registry.decide(request(KNEE)._replace(features=15)) == accepted(1)
 
 
-@pytest.mark.parametrize(("rules", "later_bit"), [(2, 512), (3, 1024)])
-def test_only_a_board_without_later_rules_may_have_the_digest_of_earlier_ones(rules, later_bit):
-    registry = Enrolment(
-        rig="robot",
-        joints=JOINTS,
-        adjacency=in_line(3).adjacency,
-        digest=DIGEST,
-        features=1,
-        earlier_rules={OTHER: rules},
-    )
-    earlier = request(KNEE)._replace(scenario_digest=OTHER)
-    assert registry.decide(earlier).verdict == EnrolmentVerdict.WRONG_VERSION
-    reply = registry.decide(earlier._replace(features=1 | later_bit))
-    assert reply.verdict == EnrolmentVerdict.OTHER_SCENARIO
-    assert registry.decide(earlier._replace(features=1)) == accepted(1)
+def decide_features(features: int, **settings: Any) -> EnrolmentReply:
+    """Return the reply to the knee as the board decodes it."""
+    adjacency = in_line(3).adjacency
+    plant = Enrolment(rig="robot", joints=JOINTS, adjacency=adjacency, digest=DIGEST, **settings)
+    reply = plant.decide(request(KNEE)._replace(features=features))
+    assert (KNEE in plant.enrolled) == (reply.verdict == EnrolmentVerdict.ACCEPTED)
+    return decode_reply(encode_enrolment(reply))
+
+
+@pytest.mark.parametrize("features", [16, 16 | 32, 16 | 32 | 512, 512, 1024])
+def test_a_board_with_earlier_rules_is_rejected_with_the_remedy(features):
+    reply = decide_features(features, fail_operational=True)
+    assert reply.verdict == EnrolmentVerdict.WRONG_VERSION
+    for remedy in ("decmesh firmware", "program", "upgrade decmesh", "failsafe.mode=basic"):
+        assert remedy in reply.reason
+    assert decide_features(features) == accepted(1), "basic mode ignores these bits"
+
+
+@pytest.mark.parametrize("features", [0, FAILSAFE_BITS])
+def test_a_board_may_declare_all_of_the_mode_or_nothing(features):
+    assert decide_features(features, fail_operational=True) == accepted(1)
+
+
+def test_a_holder_needs_only_one_bit_of_the_mode():
+    settings = {"fail_operational": True, "holders": ["knee"]}
+    assert decide_features(HOLDER_FAILSAFE_BIT, **settings) == accepted(1)
+    assert decide_features(16 | 32, **settings).verdict == EnrolmentVerdict.WRONG_VERSION
+
+
+def test_a_board_without_the_roll_is_rejected_with_the_remedy():
+    reply = decide_features(FAILSAFE_BITS, features=ROLL.bit, fail_operational=True)
+    assert reply.verdict == EnrolmentVerdict.WRONG_VERSION
+    assert "lacks features: roll (" in reply.reason
+    assert "upgrade decmesh" in reply.reason
 
 
 @pytest.mark.parametrize("name", ["paper", "hysteresis", "hardware"])
@@ -297,17 +301,3 @@ def test_a_board_is_not_linked_until_it_knows_the_new_run_id() -> None:
     assert (subject.linked(ANKLE), subject.linked(HIP)) == (False, True)
     subject.decide(request(ANKLE))
     assert subject.linked(ANKLE)
-
-
-@pytest.mark.parametrize("rules", [1, 2, 3, 4])
-def test_the_digest_of_earlier_rules_suits_only_a_board_without_later_ones(rules: int) -> None:
-    subject = Enrolment(
-        rig="robot",
-        joints=JOINTS,
-        adjacency=in_line(3).adjacency,
-        digest=DIGEST,
-        earlier_rules={OTHER: 2},
-    )
-    earlier = request(KNEE)._replace(scenario_digest=OTHER, features=FAILSAFE_BITS_BY_RULES[rules])
-    expected = EnrolmentVerdict.ACCEPTED if rules <= 2 else EnrolmentVerdict.OTHER_SCENARIO
-    assert subject.decide(earlier).verdict == expected

@@ -7,11 +7,11 @@ from plant_server.session.lockstep import Lockstep
 from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.record import TickRecord, UndrivenJoint
 from protocol.robot.cadence import cadence_of
-from protocol.robot.events import BasicBoard, Declaration, EarlierRules, EnergyLoss, SecondRules
-from protocol.robot.failsafe import BASIC, EARLIER, FailsafeSettings
+from protocol.robot.events import BasicBoard, Declaration, EnergyLoss
+from protocol.robot.failsafe import BASIC, OPERATIONAL
 from protocol.robot.hardware import UnattendedJoint
 from protocol.robot.states import DRIVING, State
-from protocol.wire.wire_features import FAIL_OPERATIONAL_BIT, FAILSAFE_BITS, THIRD_RULES_BIT
+from protocol.wire.wire_features import FAILSAFE_BITS
 from tests.plant_server.plant import (
     BRAKED,
     KNEE,
@@ -25,8 +25,6 @@ from tests.plant_server.plant import (
     run_tick,
 )
 
-THIRD = FailsafeSettings(mode="fail-operational", rules=3)
-OPERATIONAL = FailsafeSettings(mode="fail-operational")
 SHUT_DOWN = pytest.mark.parametrize("state", [State.SAFE, State.FAULT])
 
 
@@ -118,22 +116,15 @@ def test_in_realtime_an_expired_frame_has_no_effect() -> None:
 
 
 @pytest.mark.parametrize(
-    ("wanted", "features", "used", "noted"),
+    ("wanted", "features", "noted"),
     [
-        (OPERATIONAL, 0, BASIC, [BasicBoard(KNEE)]),
-        (OPERATIONAL, 15, BASIC, [BasicBoard(KNEE)]),
-        (OPERATIONAL, FAIL_OPERATIONAL_BIT, EARLIER, [EarlierRules(KNEE)]),
-        (OPERATIONAL, FAILSAFE_BITS, OPERATIONAL, []),
-        (EARLIER, FAIL_OPERATIONAL_BIT, EARLIER, []),
-        (EARLIER, FAILSAFE_BITS, EARLIER, []),
-        (BASIC, 0, BASIC, []),
-        (THIRD, FAILSAFE_BITS, THIRD, []),
-        (THIRD, FAILSAFE_BITS & ~THIRD_RULES_BIT, OPERATIONAL, [SecondRules(KNEE)]),
-        (THIRD, FAIL_OPERATIONAL_BIT, EARLIER, [EarlierRules(KNEE)]),
-        (THIRD, 0, BASIC, [BasicBoard(KNEE)]),
+        (OPERATIONAL, 0, [BasicBoard(KNEE)]),
+        (OPERATIONAL, 15, [BasicBoard(KNEE)]),
+        (OPERATIONAL, FAILSAFE_BITS, []),
+        (BASIC, 0, []),
     ],
 )
-def test_a_board_without_the_mode_or_its_rules_is_recorded(wanted, features, used, noted):
+def test_a_board_without_the_mode_is_recorded(wanted, features, noted):
     lockstep = plant(failsafe=wanted)
-    assert lockstep.plant.check_features(KNEE, features) == used
+    assert lockstep.plant.check_features(KNEE, features) == (not noted)
     assert [event for event in run_tick(lockstep).events if isinstance(event, Declaration)] == noted

@@ -22,11 +22,12 @@ from protocol.robot.events import (
     ReferenceOrder,
     encode_board_command,
 )
-from protocol.robot.failsafe import FailsafeSettings
+from protocol.robot.failsafe import OPERATIONAL
 from protocol.robot.hardware import FootSpec
 from protocol.robot.scenario import ScenarioEvent
 from protocol.wire.frames import FRAME_BYTES_MAX, Observation, Reason, decode, encode
 from protocol.wire.user_frames import FrameLimits, UserFrame
+from protocol.wire.wire_features import HOLDER_FAILSAFE_BIT
 from tests.decmesh.emulation import needs_mujoco
 from tests.plant_server.plant import (
     ANKLE,
@@ -50,14 +51,6 @@ def test_a_lengthened_run_ends_at_its_new_duration():
     assert (lockstep.plant.over, lockstep.plant.config) == (False, longer)
     run_tick(lockstep)
     assert lockstep.plant.over
-
-
-def test_new_leg_rules_rebuild_the_sensors_and_the_bus():
-    subject, config = Plant(plant_config(load("paper")), run_id=RUN), plant_config(load("can-fd"))
-    sensors = subject.sensors
-    subject.change_leg_rules(config)
-    assert (subject.config, subject.bus.layout) == (config, config.bus)
-    assert subject.sensors is not sensors
 
 
 @pytest.mark.parametrize(
@@ -181,10 +174,10 @@ def test_the_last_tick_checks_for_divergence_also_in_the_native_loop():
 
 @needs_mujoco
 def test_a_holder_needs_neither_bus_orders_nor_the_failsafe_of_a_leg():
-    wanted, holder = FailsafeSettings(mode="fail-operational", rules=2), 6
-    subject = Plant(plant_config(load("biped"))._replace(failsafe=wanted), run_id=RUN)
-    assert (subject.check_features(holder, 0), subject.events) == (wanted, [])
-    assert subject.check_features(5, 0).mode == "basic"
+    holder = 6
+    subject = Plant(plant_config(load("biped"))._replace(failsafe=OPERATIONAL), run_id=RUN)
+    assert (subject.check_features(holder, HOLDER_FAILSAFE_BIT), subject.events) == (True, [])
+    assert not subject.check_features(5, HOLDER_FAILSAFE_BIT)
     subject.admit(holder, 1)
     subject.bus, subject.tick = Mock(UserBus, delivered_to=lambda _: ()), 1
     assert decode(Observation, subject.observation(holder)).command == b""

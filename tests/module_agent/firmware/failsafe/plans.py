@@ -118,15 +118,15 @@ def warnings_of(plan, *settings):
     return warnings(RunAnalysis(simulated(resolved(written, settings))))
 
 
-def verdict(plan, *settings):
-    """Return whether the fail-operational mode, with these settings, meets the plan's goal."""
+def verdict(plan):
+    """Return whether the fail-operational mode meets the plan's goal."""
     if plan.goal == "mild":
         if warnings_of(plan, "failsafe.mode=basic"):
             return EXCUSED
-        return MISSED if warnings_of(plan, *settings) else MET
-    if "fall" not in warnings_of(plan, *settings):
+        return MISSED if warnings_of(plan) else MET
+    if "fall" not in warnings_of(plan):
         return MET
     lasting = {key: value for key, value in plan.events[0].items() if key != "duration_s"}
     permanent = plan._replace(events=[lasting])
-    excused = plan.goal != "cut" and "fall" in warnings_of(permanent, *settings)
+    excused = plan.goal != "cut" and "fall" in warnings_of(permanent)
     return EXCUSED if excused else MISSED

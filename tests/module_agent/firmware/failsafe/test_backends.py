@@ -31,13 +31,11 @@ SETTINGS = (
     ["board.*.actuator.armature_kg_m2=3"],
     ESTIMATORS,
     SERVO_VARIANTS,
-    ["failsafe.rules=1"],
     ["board.*.sensors.encoder_offset_deg=1.5", "board.0.reference_deg=1"],
     ["link=[{link='all',burst_start=0.02,burst_end=0.04}]"],
 )
 TWO_LEG_SETTINGS = (
     ["failsafe.mode=basic"],
-    ["failsafe.rules=1"],
     ["election.enabled=false"],
     ["election.incomplete=keep-last", "election.disabled_holds=link-orientation"],
     ["run.link_frame=compact", "bus.kind=can-fd", "bus.every_ticks=3"],
@@ -67,7 +65,7 @@ def random_scenario(seed):
         if random.random() < 0.5:
             missing = {"probability": random.choice((0.05, 0.5))}
             events.append(sensor(f"{joint}.{name}", "intermittent", 0.0) | missing)
-    return scenario(events, DURATION_S, f"failsafe.rules={2 + seed % 2}", *settings, source=source)
+    return scenario(events, DURATION_S, *settings, source=source)
 
 
 def compare(robot):
@@ -104,8 +102,7 @@ def random_biped(seed):
         for target in targets
     ]
     events = [table for fault in faults for table in event_tables(fault, 1e-3)]
-    rules = f"failsafe.rules={2 + seed % 2}"
-    return scenario(events, DURATION_S, rules, *settings, source="biped")
+    return scenario(events, DURATION_S, *settings, source="biped")
 
 
 @needs_mujoco

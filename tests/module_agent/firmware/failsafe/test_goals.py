@@ -21,7 +21,6 @@ from tests.module_agent.firmware.failsafe.plans import (
 )
 from tests.module_agent.firmware.failsafe.runs import BRAKES, UPRIGHT, event, run, sensor, warnings
 
-FIRST_RULES = "failsafe.rules=1"
 HIP = 2
 
 
@@ -48,7 +47,7 @@ def test_seeded_plans_meet_the_goals(goal, tall_body):
 
 
 OFFSET = "board.ankle.sensors.encoder_offset_deg=1.9"
-FORMER_FAILURES = {
+HARD_PLANS = {
     "gaps on all boards": ("mild", [missing(f"{joint}.encoder", 0.01) for joint in JOINTS], []),
     "gaps and an offset": ("mild", [missing("hip.imu", 0.01)], [OFFSET]),
     "a healed cut": ("cut", [event("cut", 0.032, 1.053, link="ankle-knee")], []),
@@ -58,12 +57,11 @@ FORMER_FAILURES = {
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", FORMER_FAILURES)
-def test_the_second_rules_meet_a_goal_that_the_first_miss(name, tall_body):
-    goal, events, settings = FORMER_FAILURES[name]
+@pytest.mark.parametrize("name", HARD_PLANS)
+def test_a_hard_plan_meets_its_goal(name, tall_body):
+    goal, events, settings = HARD_PLANS[name]
     plan = Plan(goal, tall_body, FOLLOW_UP_S, events, settings)
     assert verdict(plan) == MET
-    assert verdict(plan, FIRST_RULES) == MISSED
 
 
 @pytest.mark.slow
@@ -73,7 +71,7 @@ def test_a_lightly_damped_trunk_does_not_swing_the_body_over_its_heel(tmp_path):
     assert commands.decmesh("new", *options, "--parts", "typical", "--out", path).returncode == 0
     for at_s in (0.04, 0.07, 0.1):
         plan = Plan("cut", str(path), FOLLOW_UP_S, [event("cut", at_s, 2, link="ankle-knee")], [])
-        assert (verdict(plan), verdict(plan, FIRST_RULES)) == (MET, MISSED)
+        assert verdict(plan) == MET
 
 
 def test_occasional_gaps_give_the_motion_of_basic_mode():
@@ -98,13 +96,9 @@ def test_frequent_gaps_beside_occasional_ones_never_stop_the_board():
 
 @pytest.mark.parametrize("name", ["hip.imu", "knee.encoder"])
 def test_a_reconstruction_does_not_inherit_the_offsets_of_other_encoders(name):
-    def change_deg(*settings):
-        healthy = run([], 1.5, UPRIGHT, OFFSET, *settings).trajectory
-        faulty = run([sensor(name, "off", 0.5)], 1.5, UPRIGHT, OFFSET, *settings).trajectory
-        return np.degrees(np.abs(faulty.angles_rad - healthy.angles_rad).max())
-
-    assert change_deg() < 0.05
-    assert change_deg(FIRST_RULES) > 1.0
+    healthy = run([], 1.5, UPRIGHT, OFFSET).trajectory
+    faulty = run([sensor(name, "off", 0.5)], 1.5, UPRIGHT, OFFSET).trajectory
+    assert np.degrees(np.abs(faulty.angles_rad - healthy.angles_rad).max()) < 0.05
 
 
 def test_a_brief_isolation_does_not_cost_the_winner_its_epoch():
@@ -114,10 +108,9 @@ def test_a_brief_isolation_does_not_cost_the_winner_its_epoch():
     assert (result.enabled[:, HIP] == ~isolated).all()
 
 
-@pytest.mark.parametrize(("rides_out", "isolations"), [(True, 2), (False, 6)])
-def test_a_flapping_link_isolates_its_board_once(rides_out, isolations):
+def test_a_flapping_link_isolates_its_board_once():
     """Five outages of 30 ticks follow each other closely, and a sixth comes after 2,000 ticks."""
-    contact, lost = GroundContact(20, rides_out_flaps=rides_out), []
+    contact, lost = GroundContact(20), []
     down = {start + tick for start in (*range(100, 600, 100), 2600) for tick in range(30)}
     blank = LinkFrame(*[0] * len(LinkFrame._fields))
     for tick in range(3000):
@@ -125,7 +118,7 @@ def test_a_flapping_link_isolates_its_board_once(rides_out, isolations):
         if tick not in down:
             contact.receive(blank._replace(sample_tick=tick, heard_tick=tick))
         lost.append(contact.lost)
-    assert np.count_nonzero(np.diff(lost) & lost[1:]) == isolations
+    assert np.count_nonzero(np.diff(lost) & lost[1:]) == 2
 
 
 @pytest.mark.slow

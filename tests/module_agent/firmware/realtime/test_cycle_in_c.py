@@ -30,7 +30,7 @@ SETTINGS = (
     ["board.0.rate_hz=250"],
     ["board.1.clock.skew_ppm=-400"],
     [MODE, BRAKES],
-    [MODE, "failsafe.rules=1"],
+    [MODE],
     ["run.arithmetic=portable"],
     ["link=[{link='all',loss=0.2,duplicate=0.2,jitter_ms=5,reorder=0.1,corrupt=0.05}]"],
     [*ESTIMATORS, OFF_AXIS],
@@ -146,7 +146,6 @@ def random_scenario(seed):
     settings += [RING] * (seed in RING_SEEDS)
     if random.random() < 0.5:
         settings.append(f"network.neighbour_timeout_ms={random.choice((1, 5, 10))}")
-    settings.insert(0, f"failsafe.rules={2 + seed % 2}")
     return resolved(written, ["run.mode=realtime", "run.duration_s=0.3", *settings])
 
 
@@ -185,7 +184,7 @@ def test_long_delays_and_stalls_give_the_same_frames(missed, jitter_ms):
     [
         [],
         ["realtime.missed=catch-up", "run.link_frame=compact"],
-        ['network.spare_links=["left_ankle-left_hip"]', "body.rules=1"],
+        ['network.spare_links=["left_ankle-left_hip"]'],
     ],
 )
 def test_two_legs_give_the_same_frames(settings):

@@ -1,16 +1,16 @@
-"""Version 4 keeps a chain calm with a braked joint or late frames, and changes no other body."""
+"""Fail-operational mode keeps a chain calm with a braked joint or late frames."""
 
 from random import Random
 
 import pytest
 
-from decmesh.evaluation.chain_rules import repeat_here
+from decmesh.evaluation.evaluate import evaluate
+from decmesh.evaluation.policy import Policy
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.recording.trajectory import simulated
 from module_agent.firmware.config import board_config
-from protocol.robot.failsafe import EARLIER, FOURTH, SECOND, THIRD
 from protocol.robot.states import State
-from protocol.wire.wire_features import declared_failsafe, failsafe_features
-from tests.decmesh.emulation import needs_emulator, needs_extensions
+from tests.decmesh.emulation import needs_emulator, needs_extensions, needs_mujoco
 from tests.module_agent.firmware.failsafe.chains import (
     CALM_DEG,
     chain,
@@ -18,7 +18,7 @@ from tests.module_agent.firmware.failsafe.chains import (
     roughness_nm,
     swing_deg,
 )
-from tests.module_agent.firmware.failsafe.runs import BRAKES, event, scenario, sensor
+from tests.module_agent.firmware.failsafe.runs import event, scenario, sensor
 from tests.module_agent.firmware.failsafe.test_backends import compare
 from tests.module_agent.firmware.realtime.test_cycle_in_c import PairedRobot
 from tests.realtime.robot import MS, Host
@@ -40,31 +40,24 @@ FEATURES = (
 
 def test_a_brake_locks_the_moment_of_one_segment_and_the_mass_on_it():
     """Of k equal segments, the upper k - 1 have the share ((k - 1) / k)^2 of the moment."""
-    robot = chain(6, 4, [], 1)
+    robot = chain(6, [], 1)
     shares = [board_config(robot, f"j{i}").failsafe.braked_share for i in range(1, 6)]
     assert shares == pytest.approx([0.5, 7 / 16, 5 / 9, 3 / 4, 1], abs=1e-6)
 
 
 @pytest.mark.parametrize("change", ["imu=false", "controls=joint-angle"])
 def test_no_board_below_another_kind_is_chained(change):
-    robot = chain(4, 4, [], 1, f"board.j2.{change}")
+    robot = chain(4, [], 1, f"board.j2.{change}")
     assert [board_config(robot, f"j{i}").failsafe.chained for i in range(1, 5)] == [0, 0, 1, 1]
 
 
-@pytest.mark.parametrize("source", ["paper", "ring", "two-arms"])
-def test_other_bodies_keep_the_hashes_of_version_3(source):
-    faults = event("delay", 0, link="all", delay_ms=12), event("unplug", 0.1, 0.1, joint="hip")
-    robots = (scenario(faults, 0.3, BRAKES, f"failsafe.rules={n}", source=source) for n in (3, 4))
-    assert len({simulated(robot).state_sha256 for robot in robots}) == 1
-
-
-@pytest.mark.parametrize("known", [EARLIER, SECOND, THIRD, FOURTH])
-def test_a_board_is_recorded_with_the_version_that_it_declares(known):
-    assert declared_failsafe(FOURTH, failsafe_features(known)) == known
-
-
-def test_a_chain_without_faults_keeps_its_hash():
-    assert len({simulated(chain(5, rules, [], 0.3)).state_sha256 for rules in (3, 4)}) == 1
+@pytest.mark.parametrize(
+    "source", ["paper", "ring", "two-arms", "can-fd", pytest.param("biped", marks=needs_mujoco)]
+)
+def test_no_board_of_another_body_is_chained(source):
+    robot = scenario([], 1, source=source)
+    configs = [board_config(robot, joint) for joint in robot.joints]
+    assert not any(config.failsafe.chained for config in configs if not config.holder)
 
 
 def random_lasting_fault(rng, modules):
@@ -80,14 +73,11 @@ def random_lasting_fault(rng, modules):
 
 
 @pytest.mark.sampling
-def test_random_chains_are_calm_and_many_were_not():
-    rng, restless = Random(2), 0
+def test_random_chains_are_calm():
+    rng = Random(2)
     for modules in range(5, 17):
         fault = random_lasting_fault(rng, modules)
-        assert swing_deg(modules, 4, fault) < CALM_DEG, (modules, fault)
-        if restless < 3:
-            restless += swing_deg(modules, 3, fault) > CALM_DEG
-    assert restless == 3
+        assert swing_deg(modules, fault) < CALM_DEG, (modules, fault)
 
 
 @pytest.mark.slow
@@ -95,20 +85,19 @@ def test_random_chains_are_calm_and_many_were_not():
     ("modules", "joint", "outage_s"), [(5, "j1", None), (12, "j5", 3), (16, "j4", None)]
 )
 def test_an_unplugged_board_passes_a_test(modules, joint, outage_s):
-    run = repeat_here(
-        chain(modules, 4, [event("unplug", 3, outage_s, joint=joint)], 12), frozenset()
-    )
+    robot = chain(modules, [event("unplug", 3, outage_s, joint=joint)], 12)
+    run = evaluate(robot, Policy(FollowUpPolicy.TEST, frozenset()))
     assert run.counted(run.test_gate(())) == []
 
 
 @pytest.mark.slow
 def test_moderate_loss_leaves_the_torque_smooth():
-    assert roughness_nm(12, 4, 0.1) < 1.1 * roughness_nm(12, 3, 0.1)
+    assert roughness_nm(12, 0.1) < 1.1 * roughness_nm(12, 0.0)
 
 
 @pytest.mark.slow
 def test_a_braked_chain_resists_the_documented_push():
-    assert pushed(8, 4, event("unplug", 3, joint="j4"), 8, 170).ending == "complete"
+    assert pushed(8, event("unplug", 3, joint="j4"), 8, 170).ending == "complete"
 
 
 def random_faults(seed):
@@ -133,7 +122,7 @@ def random_faults(seed):
 )
 def test_python_and_c_give_the_same_bits(seed):
     """Seed 3 is quick too, because it gives a chained board a suspect sample."""
-    states = compare(chain(4, 4, random_faults(seed), 0.3, *FEATURES[seed % len(FEATURES)]))
+    states = compare(chain(4, random_faults(seed), 0.3, *FEATURES[seed % len(FEATURES)]))
     assert {State.EXTRAPOLATING, State.ISOLATED} <= states
 
 
@@ -142,7 +131,7 @@ def test_python_and_c_give_the_same_bits(seed):
 @pytest.mark.parametrize("seed", range(4))
 def test_python_and_c_give_the_same_frames_in_realtime(seed):
     rates = "realtime.rate_hz=1000", f"board.j2.rate_hz={(1000, 250)[seed % 2]}"
-    robot = chain(4, 4, random_faults(seed), 0.3, "run.mode=realtime", *rates)
+    robot = chain(4, random_faults(seed), 0.3, "run.mode=realtime", *rates)
     records, _ = PairedRobot(robot, Host(seed=seed, busy=0.03, busy_ns=8 * MS)).run()
     assert records[-1].tick == robot.run.ticks - 1
 
@@ -150,12 +139,12 @@ def test_python_and_c_give_the_same_frames_in_realtime(seed):
 @needs_emulator
 @pytest.mark.slow
 def test_chips_give_the_bits_of_the_host():
-    def digest(rules, *settings):
-        robot = chain(4, rules, LATE_AND_UNPLUGGED, 0.15, "run.arithmetic=portable", *settings)
+    def digest(*settings):
+        robot = chain(4, LATE_AND_UNPLUGGED, 0.15, "run.arithmetic=portable", *settings)
         return simulated(robot).state_sha256
 
     chips = (f"board.{joint}.mcu.core=cortex-m7" for joint in ("j1", "j2"))
-    assert digest(4, *chips) == digest(4) != digest(3)
+    assert digest(*chips) == digest()
 
 
 @pytest.mark.slow
@@ -163,6 +152,6 @@ def test_chips_give_the_bits_of_the_host():
     "setting",
     ["run.link_frame=compact", "board.j4.controller=module_agent.firmware.control.servo:Servo"],
 )
-def test_compact_frames_and_custom_controllers_benefit_too(setting):
+def test_compact_frames_and_custom_controllers_are_calm_too(setting):
     late = event("delay", 3, link="j4-j5", delay_ms=20)
-    assert swing_deg(8, 4, late, setting) < CALM_DEG < swing_deg(8, 3, late, setting)
+    assert swing_deg(8, late, setting) < CALM_DEG
