@@ -21,7 +21,7 @@ CUT, UNPLUG = 'do="cut", link="all"', 'do="unplug", joint="knee"'
 SENSOR = 'do="sensor", joint="knee", fault="off"'
 FAULTS = {
     "cuts": ([QUORUM], [CUT]),
-    "isolation": (["failsafe.mode=fail-operational", "failsafe.rules=4"], [CUT]),
+    "isolation": (["failsafe.mode=fail-operational"], [CUT]),
     "unplugs": ([], [UNPLUG]),
     "mixed": ([QUORUM], [CUT, SENSOR, UNPLUG]),
 }

@@ -7,7 +7,7 @@ from decmesh.scenario.load import load
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("factor", "lowered"), [(1.0, []), (3.0, ["hip_roll"])])
+@pytest.mark.parametrize(("factor", "lowered"), [(1.0, []), (6.0, ["hip_roll"])])
 def test_only_a_chattering_holder_gets_less_damping(factor, lowered):
     robot = load("biped")
     start = factor * robot.boards[robot.joints.index("left_hip_roll")].servo.kd_nm_s_rad
@@ -15,9 +15,7 @@ def test_only_a_chattering_holder_gets_less_damping(factor, lowered):
     def build(damping):
         values = {"hip_roll": start, **damping}
         keys = [f"board.{joint}.servo.kd_nm_s_rad={kd}" for joint, kd in values.items()]
-        keys.append("body.rules=1")  # Without hysteresis, one holder can chatter alone.
-        uneven = "board.left_hip.sensors.imu_bias_deg=1"  # It excites the roll joints.
-        return load("biped", ["run.duration_s=1.5", "event.0.at_s=0.3", uneven, *keys])
+        return load("biped", ["run.duration_s=1.5", "event.0.at_s=0.3", *keys])
 
     damping = quiet_damping(build)
     assert list(damping) == lowered

@@ -142,7 +142,6 @@ def random_tables(rng: Random) -> Table:
         board.setdefault("actuator", {})["armature_kg_m2"] = rng.choice((0.02, 0.5, 20.0))
     if timeout_ms := Random(run["seed"]).choice((0, 0, 0, 1, 3, 10)):
         tables["network"] = {"neighbour_timeout_ms": timeout_ms}
-    tables["failsafe"]["rules"] = 2 + run["seed"] % 2
     return tables
 
 

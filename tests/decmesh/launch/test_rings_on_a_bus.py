@@ -47,7 +47,7 @@ def random_ring(seed):
     tables = {
         "run": run | {"link_frame": "compact", "arithmetic": "portable"},
         "election": {"period_s": 0.05, "timer": "gossip"},
-        "failsafe": {"mode": "fail-operational", "rules": 4},
+        "failsafe": {"mode": "fail-operational"},
         "network": {"spare_links": links[-1:], "neighbour_timeout_ms": 20},
         "unattended": {"how": "braked"},
         "bus": BUSES[seed],

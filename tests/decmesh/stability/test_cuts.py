@@ -20,7 +20,6 @@ from protocol.robot.occupancy import fixed_robot, scheduled_modules
 from tests.decmesh.stability.bodies import chain
 
 OPERATIONAL = "failsafe.mode=fail-operational"
-RULES = "failsafe.rules=4"
 ANKLE_KD, KNEE_KD = "board.0.servo.kd_nm_s_rad", "board.knee.servo.kd_nm_s_rad"
 HIP_KD = "board.2.servo.kd_nm_s_rad"
 SLOW_HARDWARE = (
@@ -147,7 +146,7 @@ def test_an_unstable_cut_has_a_fix_that_works():
     loop = json.loads(check("blackout", "--set", f"{ANKLE_KD}=145", "--json"))["loop"]
     assert (loop["stable"], loop["stable_with_elections"], loop["advice"]) == (True, True, [])
     cut, other = loop["cuts"]
-    assert (cut["link"], cut["stable"], cut["fix"]) == ("ankle-knee", False, [OPERATIONAL, RULES])
+    assert (cut["link"], cut["stable"], cut["fix"]) == ("ankle-knee", False, [OPERATIONAL])
     assert (other["link"], other["stable"], other["fix"]) == ("knee-hip", True, [])
     overrides = [f"{ANKLE_KD}=145"]
     assert run_growth_per_s("paper", overrides, "ankle-knee", 2.0) > 0.0
@@ -173,11 +172,11 @@ def test_cuts_are_analysed_with_each_module():
     assert [cut.stable for cut in result.cuts] == [True, True]
     for entry in result.with_modules:
         assert [cut.link for cut in entry.cuts] == ["ankle-knee", "knee-hip", "hip-neck"]
-        assert [cut.fix for cut in entry.cuts] == [(OPERATIONAL, RULES), (), ()]
+        assert [cut.fix for cut in entry.cuts] == [(OPERATIONAL,), (), ()]
     lines = cut_lines(load("add-module"), result)
     assert lines[0] == "with one link cut (basic mode): 6 stable, 2 unstable"
     assert lines[1].startswith("  ankle-knee with head in neck: knee oscillates at 23.4 Hz")
-    assert lines[-1] == f"  expected fix (linear model only): --set {OPERATIONAL} --set {RULES}"
+    assert lines[-1] == f"  expected fix (linear model only): --set {OPERATIONAL}"
 
 
 @pytest.mark.slow

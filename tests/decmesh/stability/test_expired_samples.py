@@ -77,7 +77,6 @@ def test_random_chains_isolate_the_predicted_boards(seed):
     scenario = chain(
         modules,
         100 // (modules - 2) + rng.randint(-3, 1),
-        f"failsafe.rules={rng.randint(1, 4)}",
         f'event=[{{at_s=0,do="delay",link="j{link}-j{link + 1}",delay_ms={rng.randint(1, 20)}}}]',
     )
     assert predicted(scenario) == observed(scenario)

@@ -40,12 +40,10 @@ def passes_test(folder, name, *settings):
     ("robot", "keys"),
     [
         ("paper bus.kind=can", "run.link_frame bus.every_ticks election.rounds"),
-        (f"chain event=[{delay('j4-j5', 20)}]", "failsafe.rules election.rounds"),
-        (f"chain body.modules=12 {COMPACT_FD} bus.every_ticks=4", "failsafe.rules"),
         ("can-fd bus.every_ticks=30", "bus.every_ticks"),
         ("paper board.1.servo.kd_nm_s_rad=60", "board.knee.servo.kd_nm_s_rad"),
     ],
-    ids=["overload", "delay-event", "slow-bus", "stale", "gain"],
+    ids=["overload", "stale", "gain"],
 )
 def test_one_round_of_verified_advice_passes_the_test(robot, keys, tmp_path):
     name, *settings = robot.split()
@@ -57,6 +55,21 @@ def test_one_round_of_verified_advice_passes_the_test(robot, keys, tmp_path):
     assert passes_test(tmp_path, name, *settings, *advice)
     again = checked(name, *settings, *advice)
     assert (again.stable_with_elections, again.advice, again.agreement.fix) == (True, (), ())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "robot",
+    [
+        f"chain event=[{delay('j4-j5', 20)}]",
+        f"chain body.modules=12 {COMPACT_FD} bus.every_ticks=4",
+    ],
+    ids=["delay-event", "slow-bus"],
+)
+def test_a_chain_with_late_samples_passes_without_advice(robot, tmp_path):
+    result = checked(*robot.split())
+    assert (result.stable_with_elections, result.advice) == (True, ())
+    assert passes_test(tmp_path, *robot.split())
 
 
 @pytest.mark.slow

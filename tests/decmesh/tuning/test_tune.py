@@ -61,7 +61,7 @@ def test_penalties_are_omitted_only_if_the_candidate_loses_without_them():
 @pytest.mark.slow
 def test_a_failure_due_to_the_scenarios_faults_is_explained():
     (note,) = _fault_notes(load("bad-sensors"), Verification(max_s=0.2))
-    assert "--set failsafe.mode=fail-operational --set failsafe.rules=4," in note
+    assert "--set failsafe.mode=fail-operational," in note
     assert _fault_notes(load("paper"), Verification(max_s=0.2)) == []
     assert _fault_notes(load("bad-sensors", DRIFTING), Verification(max_s=0.2)) == []
 

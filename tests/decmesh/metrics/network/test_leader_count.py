@@ -37,7 +37,7 @@ def test_the_start_does_not_count_even_if_a_board_decides_late():
 
 
 def test_a_gap_between_two_decisions_is_a_time_without_a_leader():
-    settings = {"run.duration_s": 0.7, "failsafe.mode": "fail-operational", "failsafe.rules": 4}
+    settings = {"run.duration_s": 0.7, "failsafe.mode": "fail-operational"}
     event = cut(0.51, 0.06) | {"link": "ankle-knee"}
     measures = decmesh.run("paper", set=settings | {"event": [event]}).measures
     assert (measures["leaderless_ms"], measures["failed_elections"]) == (40.0, 0)
@@ -91,7 +91,7 @@ def test_the_totals_equal_a_count_of_the_ticks_across_blocks(seed, monkeypatch):
         assert totals.longest == max(found, key=len, default=range(0))
 
 
-ISOLATING = {"failsafe.mode": "fail-operational", "failsafe.rules": 4, "unattended.how": "braked"}
+ISOLATING = {"failsafe.mode": "fail-operational", "unattended.how": "braked"}
 
 
 @pytest.mark.slow

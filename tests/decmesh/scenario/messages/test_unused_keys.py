@@ -38,7 +38,6 @@ def state(*settings):
         ([], "realtime.rate_hz=100", "run.mode=realtime"),
         ([], "realtime.missed=catch-up", "run.mode=realtime"),
         ([], "board.hip.rate_hz=500", "run.mode=realtime"),
-        ([], "failsafe.rules=1", "failsafe.mode=fail-operational"),
         ([], "rig.keys=keys", "rig.security=mtls"),
         ([UNPLUG], "unattended.stiffness_nm_rad=50", "unattended.how=passive"),
         ([UNPLUG], "board.hip.unattended.damping_nm_s_rad=5", "board.hip.unattended.how=passive"),
