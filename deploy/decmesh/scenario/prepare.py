@@ -15,8 +15,9 @@ from decmesh.scenario.notes import Note, event_notes, file_notes, key_notes, run
 from decmesh.scenario.option_setting import OptionSetting
 from decmesh.scenario.reading import WrittenScenario, read_layers, read_scenario
 from decmesh.scenario.user_code.controllers import MayImport
-from decmesh.scenario.uses import Use
-from protocol.process.scenario_loader import is_resolved
+from decmesh.scenario.uses import Topic, Use
+from decmesh.upgrade.scenario_files import resolved_notes
+from protocol.process.scenario_loader import is_resolved, read_stored
 from protocol.robot.scenario import Scenario
 
 
@@ -41,12 +42,15 @@ class Prepared(NamedTuple):
     """The files, followed by the lists that settings or a script have replaced."""
     settings: Sequence[str]
     """The user's `KEY=VALUE` settings. A key that a script has set has no value here."""
+    migration_notes: Sequence[str] = ()
+    """The changes that loading has made to a resolved scenario."""
 
     @property
     def notes(self) -> list[Note]:
         """The distinct notes for this use. They are computed on demand, so a look-up is cheap."""
         tables, scenario = self.written.tree, self.scenario
         notes = (
+            *Note.each_of(Topic.FILES, self.migration_notes),
             *file_notes(self.layers, tables),
             *key_notes(tables, self.use, has_programs=bool(scenario.rig.commands)),
             *run_notes(scenario, self.settings, self.use),
@@ -73,7 +77,8 @@ def prepare(
     """
     if isinstance(source, str) and is_resolved(source):
         scenario = load(source, list(settings))
-        return Prepared(WrittenScenario(Path(source), {}, []), scenario, use, (), ())
+        notes = tuple(resolved_notes(read_stored(source)))
+        return Prepared(WrittenScenario(Path(source), {}, []), scenario, use, (), (), notes)
     written, files, assigned = read_draft(source) if isinstance(source, str) else source
     edits = assigned_layers(assigned, written.tree)
     scenario = resolved(

@@ -1,12 +1,20 @@
 """Upgrade of link faults that were recorded without `rig.link_schedule`, as two events each."""
 
-from decmesh.scenario.inverse_events import TimedCommand, event_tables
-from decmesh.scenario.schema.units import Table
-from protocol.robot.events import LinkCommand, LinkRepair
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from protocol.robot.events import Command, LinkCommand, LinkRepair
 from protocol.robot.scenario import Scenario
 
+Table = dict[str, Any]
+TimedCommand = tuple[int, Command]
+EventTables = Callable[[list[TimedCommand], Scenario], Iterable[tuple[Table, Command]]]
+"""Converts commands to `[[event]]` tables. That belongs to a higher layer."""
 
-def with_link_durations(tables: list[Table], scenario: Scenario) -> list[Table]:
+
+def with_link_durations(
+    tables: list[Table], scenario: Scenario, event_tables: EventTables
+) -> list[Table]:
     """Join each timed link fault among a recording's `[[event]]` tables with its end."""
     own: list[TimedCommand] = [
         (event.tick, event.command)

@@ -28,6 +28,7 @@ from decmesh.scenario.schema.tables import ScenarioTable
 from decmesh.scenario.schema.units import Table, duration, in_ms, preimage, table_of
 from decmesh.text.overview import MODES
 from decmesh.upgrade.origin import Origin
+from decmesh.upgrade.scenario_files import with_recorded_rules
 from module_agent.firmware.superposition import FULL
 from plant_server.spool.facts import BOARD_EDITS, EDITS
 from protocol.checked_sources import BOARD
@@ -48,7 +49,7 @@ def run_settings(recording: Recording, link_tables: list[Table] | None) -> Setti
     """
     scenario = recording.trajectory.scenario
     scenario = replace(scenario, failsafe=Origin(recording.facts).failsafe(scenario, 0))
-    tables = scenario_tables(scenario)
+    tables = with_recorded_rules(scenario_tables(scenario), scenario)
     joints = [board["joint"] for board in tables["board"]]
     return {
         "scenario": Setting(value_text(scenario.name)),

@@ -1,0 +1,125 @@
+"""Spools of earlier rules keep all their frames, and files that chose such rules get one note."""
+
+import json
+from importlib.util import find_spec
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from decmesh import Scenario
+from decmesh.recording.as_scenario import saved_scenario
+from decmesh.recording.reading import read_recording
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.prepare import prepare
+from decmesh.scenario.uses import CHECK
+from decmesh.upgrade.origin import CHANGED_RULES
+from decmesh.upgrade.scenario_files import EFFECT
+from protocol.process.exit_codes import ExitCode
+from protocol.robot.scenario import canonical, with_current_rules
+from tests.commands import decmesh
+from tests.compatibility.test_recordings import STORED, assert_replays
+
+pytestmark = pytest.mark.slow
+
+needs_mujoco = pytest.mark.skipif(not find_spec("mujoco"), reason="needs the extra mujoco")
+FOLDER = STORED / "0905a8b"
+FAILING = FOLDER / "without-roll.spool"
+SPOOLS = [
+    *(pytest.param(FOLDER / f"version-{rules}.spool", id=str(rules)) for rules in (1, 2, 3)),
+    pytest.param(FOLDER / "holder-gyroscope.spool", id="holder", marks=needs_mujoco),
+    pytest.param(FAILING, id="roll", marks=needs_mujoco),
+]
+
+
+def succeeded(*arguments):
+    done = decmesh(*arguments)
+    assert done.returncode == ExitCode.OK, done.stderr
+    return done
+
+
+def rules_notes(source, *settings):
+    return [note for note in prepare(str(source), settings, CHECK).notes if EFFECT in note]
+
+
+@pytest.mark.parametrize("spool", SPOOLS)
+def test_only_the_stored_rules_repeat_the_motion(spool):
+    stored = read_recording(spool).trajectory
+    earlier, current = simulated(stored.scenario), simulated(with_current_rules(stored.scenario))
+    np.testing.assert_allclose(earlier.angles_rad, stored.angles_rad, rtol=0, atol=1e-9)
+    assert np.abs(current.angles_rad - stored.angles_rad).max() > 1e-7
+
+
+@pytest.mark.parametrize("spool", SPOOLS)
+def test_every_reader_opens_the_whole_run(spool, tmp_path):
+    assert_replays(spool)
+    succeeded("report", spool, "--out", tmp_path)
+    assert (tmp_path / "report.html").stat().st_size
+    succeeded("export", spool, "--to", "npz", "--out", tmp_path)
+    assert (tmp_path / "ticks.npz").stat().st_size
+    succeeded("recover", spool, "--out", tmp_path / "run")
+    for source in (spool, tmp_path / "run" / "run.mcap"):
+        frames = json.loads(succeeded("log", source, "--frames", "--json").stdout)["frames"]
+        assert frames
+        assert all(frame["size_bytes"] for frame in frames)
+
+
+@pytest.mark.parametrize("spool", SPOOLS)
+def test_save_gives_one_reason_and_writes_no_rules(spool, tmp_path):
+    file = tmp_path / "saved.toml"
+    done = decmesh("save", spool, "--out", file)
+    assert (done.returncode, done.stderr.splitlines()) == (ExitCode.FAILED, [CHANGED_RULES])
+    assert "rules =" not in file.read_text()
+    assert not rules_notes(file)
+
+
+@pytest.mark.parametrize("spool", SPOOLS)
+def test_explain_follows_up_by_the_stored_rules(spool, tmp_path):
+    file = tmp_path / "explained.toml"
+    done = succeeded("explain", spool, "--runs", "2", "--out", file, "--json")
+    is_failing = spool == FAILING
+    assert json.loads(done.stdout)["status"] == ("fail" if is_failing else "pass")
+    assert done.stderr.count(CHANGED_RULES) == file.exists() == is_failing
+    assert not (is_failing and "rules =" in file.read_text())
+
+
+@pytest.mark.parametrize("spool", SPOOLS)
+def test_a_resolved_scenario_is_migrated_with_one_note(spool, tmp_path):
+    file, stored = tmp_path / "scenario.json", read_recording(spool).trajectory.scenario
+    file.write_bytes(canonical(stored))
+    assert len(rules_notes(file)) == 1
+    file.write_bytes(canonical(prepare(str(file), (), CHECK).scenario))
+    assert not rules_notes(file)
+
+
+@needs_mujoco
+@pytest.mark.parametrize("failsafe", [1, 2, 3, 4])
+@pytest.mark.parametrize("body", [1, 2])
+def test_earlier_values_get_one_note_and_change_nothing(failsafe, body):
+    settings = f"failsafe.rules={failsafe}", f"body.rules={body}"
+    assert len(rules_notes("biped", *settings)) == ((failsafe, body) != (4, 2))
+    stated, plain = (prepare("biped", each, CHECK).scenario for each in (settings, ()))
+    assert canonical(stated) == canonical(plain)
+
+
+@needs_mujoco
+def test_two_legs_that_were_saved_without_sideways_balance_get_one_note(tmp_path):
+    lines = saved_scenario(STORED / "aeaa330" / "two-legs").text.splitlines(keepends=True)
+    saved, extension = tmp_path / "saved.toml", tmp_path / "extension.toml"
+    saved.write_text("".join(line for line in lines if not line.startswith("sideways_")))
+    extension.write_text('extends = "saved.toml"')
+    assert len(rules_notes(saved)) == len(rules_notes(extension)) == 1
+    assert len(rules_notes(saved, "failsafe.rules=2")) == 1
+    assert not rules_notes(saved, "body.sideways_gain=2")
+    saved.write_text(saved.read_text().split("\n", 1)[1])
+    assert not rules_notes(saved)
+
+
+@needs_mujoco
+@pytest.mark.parametrize("name", ["chain", "biped"])
+def test_a_written_file_never_states_the_rules(name, tmp_path):
+    source = tmp_path / "source.toml"
+    source.write_text(f'extends = "{name}"\nfailsafe.rules = 2\nbody.rules = 1')
+    changed = Scenario(source, {"failsafe.rules": 3, "run.seed": 7})
+    for index, scenario in enumerate((changed, Scenario(name, {"failsafe.rules": 3}))):
+        assert "rules =" not in Path(scenario.save(tmp_path / f"{index}.toml")).read_text()
