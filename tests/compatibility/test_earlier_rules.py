@@ -8,6 +8,8 @@ import numpy as np
 import pytest
 
 from decmesh import Scenario
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.reading import read_recording
 from decmesh.recording.trajectory import simulated
@@ -81,6 +83,13 @@ def test_explain_follows_up_by_the_stored_rules(spool, tmp_path):
     assert json.loads(done.stdout)["status"] == ("fail" if is_failing else "pass")
     assert done.stderr.count(CHANGED_RULES) == file.exists() == is_failing
     assert not (is_failing and "rules =" in file.read_text())
+
+
+def test_a_run_that_names_no_rules_is_followed_up_by_the_first():
+    recording = read_recording(STORED / "b96ceff" / "lockstep")
+    follow_up = RunAnalysis(recording, follow_up=FollowUpPolicy.BUILT_IN).follow_up
+    assert follow_up.obstacle is None
+    assert follow_up.simulated_s > 0
 
 
 @pytest.mark.parametrize("spool", SPOOLS)

@@ -7,6 +7,7 @@ import pytest
 from decmesh.metrics.judging.follow_up import StoredJudging, stored_judging
 from decmesh.recording.reading import read_recording
 from decmesh.recording.recorded_events import recorded_tables
+from decmesh.scenario.inverse_events import event_tables
 from decmesh.upgrade.follow_ups import upgrade_judging
 from decmesh.upgrade.link_faults import with_link_durations
 
@@ -39,7 +40,7 @@ def test_the_two_events_of_a_timed_link_fault_are_joined():
     recording = read_recording(STORED / "b96ceff/lockstep")
     scenario = recording.trajectory.scenario
     apart = recorded_tables(recording, scenario.run.ticks)["event"]
-    joined = with_link_durations(apart, scenario)
+    joined = with_link_durations(apart, scenario, event_tables)
     assert [table for table in joined if table not in apart] == [
         {"at_s": 0.07, "do": "cut", "link": "knee-hip", "duration_s": 0.05}
     ]
