@@ -14,7 +14,7 @@ PRINT_CHAIN = """
 from decmesh.bodies.chain_file import chain_text, scaled_chain
 print(chain_text(scaled_chain({boards}, mass_kg=80.0, height_m=1.8, parts="ideal")))
 """
-"""Each checkout writes its own file, because a baseline may lack the latest rules."""
+"""Each checkout writes its own file, because a baseline may not know every key of this one."""
 
 
 def group(settings: Settings) -> Group:

@@ -94,8 +94,9 @@ def main():
     parser.add_argument("--seed", type=int, default=100_000, help="the first seed")
     parser.add_argument("--step-ms", type=int, default=20)
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
+    parser.add_argument("--jobs", type=int, help="worker processes; default: one per core")
     options = parser.parse_args()
-    with Pool() as pool:
+    with Pool(options.jobs) as pool:
         tables[options.table](pool, options)
 
 

@@ -1,7 +1,7 @@
-"""Measure the two corrections of version 3 of the fail-operational rules against version 2.
+"""Measure how a fail-operational robot recovers from a fault that heals.
 
     python -m tests.bench.failsafe_recovery sway body.toml hardware
-    python -m tests.bench.failsafe_recovery holders biped xbot.toml --count 20
+    python -m tests.bench.failsafe_recovery holders biped --count 20
 
 `sway` divides the sway from 10 s after a healed fault by the sway without that fault.
 `holders` counts the failures after garbage from the gyroscope of an ankle's roll joint.
@@ -15,7 +15,6 @@ import numpy as np
 from decmesh.scenario.load import load
 from tests.module_agent.firmware.failsafe.runs import BRAKES, event, run, sensor, warnings
 
-VERSIONS = (2, 3)
 FAULT_S, SETTLED_S, DURATION_S = 5.0, 15.5, 40.0
 
 
@@ -32,11 +31,11 @@ def healed_faults(source):
     }
 
 
-def sway_deg(source, events, rules, seeds):
+def sway_deg(source, events, seeds):
     """Return the mean over seeds of the largest standard deviation of an angle; NaN: a fall."""
     sways = []
     for seed in range(11, 11 + seeds):
-        settings = BRAKES, f"failsafe.rules={rules}", f"run.seed={seed}"
+        settings = BRAKES, f"run.seed={seed}"
         trajectory = run(events, DURATION_S, *settings, source=source).trajectory
         angles_rad = trajectory.angles_rad[round(SETTLED_S / trajectory.tick_s) :]
         sways.append(angles_rad.std(axis=0).max() if len(angles_rad) else np.nan)
@@ -44,25 +43,22 @@ def sway_deg(source, events, rules, seeds):
 
 
 def measure_sway(source, count):
-    for rules in VERSIONS:
-        quiet_deg = sway_deg(source, [], rules, count)
-        ratios = ", ".join(
-            f"{name} {sway_deg(source, [fault], rules, count) / quiet_deg:.2f}"
-            for name, fault in healed_faults(source).items()
-        )
-        print(f"{source}, version {rules}: {quiet_deg:.3f}°; {ratios}", flush=True)
+    quiet_deg = sway_deg(source, [], count)
+    ratios = ", ".join(
+        f"{name} {sway_deg(source, [fault], count) / quiet_deg:.2f}"
+        for name, fault in healed_faults(source).items()
+    )
+    print(f"{source}: {quiet_deg:.3f}°; {ratios}", flush=True)
 
 
 def measure_holders(source, count):
-    for rules in VERSIONS:
-        kinds = []
-        for random in map(Random, range(count)):
-            name = f"{random.choice(('left', 'right'))}_ankle_roll.gyroscope"
-            times_s = random.randrange(1000) / 1000, random.randint(16, 100) / 1000
-            fault = sensor(name, "garbage", *times_s)
-            kinds.append(warnings(run([fault], 3, f"failsafe.rules={rules}", source=source)))
-        failures, falls = sum(map(bool, kinds)), sum("fall" in each for each in kinds)
-        print(f"{source}, version {rules}: {failures} of {count} fail, {falls} fall", flush=True)
+    kinds = []
+    for random in map(Random, range(count)):
+        name = f"{random.choice(('left', 'right'))}_ankle_roll.gyroscope"
+        times_s = random.randrange(1000) / 1000, random.randint(16, 100) / 1000
+        kinds.append(warnings(run([sensor(name, "garbage", *times_s)], 3, source=source)))
+    failures, falls = sum(map(bool, kinds)), sum("fall" in each for each in kinds)
+    print(f"{source}: {failures} of {count} fail, {falls} fall", flush=True)
 
 
 def main():

@@ -186,8 +186,6 @@ def _stress_sample(name: str, engine: str, count: str) -> dict[str, float]:
     _allocator().retain_freed_memory()
     source = import_module("decmesh.scenario.reading").read_scenario(name)
     source.tree["run"].update({"engine": engine} if engine else {})
-    if "body" in source.tree and find_spec("protocol.robot.leg_rules"):
-        source.tree["body"]["rules"] = 1  # The baseline has no others, and outcomes must match.
     subject, random = subjects.Subject(source, 1.0), Random(1)
 
     def run(trials: Any, on_result: Any) -> list[Any]:

@@ -1,34 +1,36 @@
-"""Versions 3 and 4 of the fail-operational rules on chains.
+"""Measure the delays, pushes and unplugged boards that fail-operational chains withstand.
 
-python -m tests.bench.chain_rules delays pushes roughness unplugs
+python -m tests.bench.failsafe_chains delays pushes unplugs
 """
 
 import argparse
 from itertools import product
 
-from decmesh.evaluation.chain_rules import repeat_here
+from decmesh.evaluation.evaluate import evaluate
+from decmesh.evaluation.policy import Policy
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.scenario.chain.design import duration_s
 from tests.module_agent.firmware.failsafe import chains
 from tests.module_agent.firmware.failsafe.runs import event
 
-VERSIONS, SIZES = (3, 4), (5, 8, 12, 16, 24)
+SIZES = 5, 8, 12, 16, 24
 DELAYS_MS = 1, 2, 3, 5, 7, 10, 15, 20, 31
 
 
 def delays():
     print("swing in degrees with all links late by", DELAYS_MS, "ms; inf: a fall")
-    for modules, rules in product((*SIZES, 30), VERSIONS):
+    for modules in (*SIZES, 30):
         faults = (event("delay", 3, link="all", delay_ms=ms) for ms in DELAYS_MS)
-        swings = (f"{chains.swing_deg(modules, rules, fault):.1f}" for fault in faults)
-        print(f"{modules} modules, version {rules}:", *swings)
+        swings = (f"{chains.swing_deg(modules, fault):.1f}" for fault in faults)
+        print(f"{modules} modules:", *swings)
 
 
-def largest_push_n(modules, rules, fault):
+def largest_push_n(modules, fault):
     """Bisect to 10 N."""
     stands_n, falls_n = 0, 320
     while falls_n - stands_n > 10:
         force_n = (stands_n + falls_n) // 2
-        if chains.pushed(modules, rules, fault, modules, force_n).ending == "complete":
+        if chains.pushed(modules, fault, modules, force_n).ending == "complete":
             stands_n = force_n
         else:
             falls_n = force_n
@@ -36,16 +38,13 @@ def largest_push_n(modules, rules, fault):
 
 
 def pushes():
-    faults = event("unplug", 3, joint="j4"), event("delay", 3, link="j2-j3", delay_ms=20)
-    for modules, fault, rules in product((8, 12, 16), faults, VERSIONS):
-        force_n = largest_push_n(modules, rules, fault)
-        print(f"{modules} modules, {fault['do']}, version {rules}: {force_n} N")
-
-
-def roughness():
-    for loss in (0.02, 0.1, 0.2, 0.3, 0.5):
-        third_nm, fourth_nm = (chains.roughness_nm(12, rules, loss) for rules in VERSIONS)
-        print(f"12 modules, {loss:.0%} loss: {fourth_nm / third_nm:.2f} times as rough")
+    faults = {
+        "no fault": event("delay", 3, link="j2-j3", delay_ms=0),
+        "j4 unplugged": event("unplug", 3, joint="j4"),
+        "j2-j3 late": event("delay", 3, link="j2-j3", delay_ms=20),
+    }
+    for modules, (name, fault) in product((8, 12, 16), faults.items()):
+        print(f"{modules} modules, {name}: {largest_push_n(modules, fault)} N")
 
 
 def unplugs():
@@ -53,7 +52,8 @@ def unplugs():
         failed = []
         for number, outage_s in product(range(1, modules + 1), (3, None)):
             fault = event("unplug", 3, outage_s, joint=f"j{number}")
-            run = repeat_here(chains.chain(modules, 4, [fault], duration_s(modules)), frozenset())
+            scenario = chains.chain(modules, [fault], duration_s(modules))
+            run = evaluate(scenario, Policy(FollowUpPolicy.TEST, frozenset()))
             failed += [
                 f"{fault}: {reason.message}" for reason in run.counted(run.test_gate(()))[:1]
             ]
@@ -61,7 +61,7 @@ def unplugs():
 
 
 def main():
-    parts = {part.__name__: part for part in (delays, pushes, roughness, unplugs)}
+    parts = {part.__name__: part for part in (delays, pushes, unplugs)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="+", choices=parts)
     for name in parser.parse_args().parts:
