@@ -66,7 +66,7 @@ def test_the_roll_has_the_bias_and_the_noise_of_its_imu():
 )
 def test_the_roll_fails_alone_or_with_its_imu(sensor, pitch, roll):
     during, *_, after = observations(biped(0.01, fault(sensor, "off", duration_s=0.005)))
-    assert np.isnan([during.imu_rad, *during.roll]).tolist() == [pitch, roll, roll]
+    assert np.isnan([during.readings.imu_rad, *during.roll]).tolist() == [pitch, roll, roll]
     assert np.isfinite(after.roll).all()
 
 

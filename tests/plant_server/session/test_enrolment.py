@@ -227,11 +227,11 @@ def test_a_board_must_declare_the_features_that_change_the_frames(name, settings
     assert registry.decide(request(KNEE)._replace(features=15)) == accepted(1)
 
 
-def decide_features(features: int, **settings: Any) -> EnrolmentReply:
+def decide_features(declared: int, **settings: Any) -> EnrolmentReply:
     """Return the reply to the knee as the board decodes it."""
     adjacency = in_line(3).adjacency
     plant = Enrolment(rig="robot", joints=JOINTS, adjacency=adjacency, digest=DIGEST, **settings)
-    reply = plant.decide(request(KNEE)._replace(features=features))
+    reply = plant.decide(request(KNEE)._replace(features=declared))
     assert (KNEE in plant.enrolled) == (reply.verdict == EnrolmentVerdict.ACCEPTED)
     return decode_reply(encode_enrolment(reply))
 
