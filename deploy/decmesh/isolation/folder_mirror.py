@@ -6,7 +6,8 @@
    rest are links too. Data below `runs/` comes last, because checkpoints would exhaust the bound.
 3. Hidden folders, installed packages and decmesh's output folders below `runs/` are always links.
    They are large, and no place for a log. So are read-only files, sockets and FIFOs.
-4. Files and folders keep their times, because code may look for the newest one.
+4. Files and folders keep their times, because code may look for the newest one. Only a file's
+   access time is 0, so that a read shows.
 """
 
 import os
@@ -88,9 +89,18 @@ class FolderMirror:
             if changed.issubset(self.copies.values()):
                 for original, copy in self.copies.items():
                     if copy in changed:
-                        shutil.copy2(original, copy)
+                        _copy_unread(original, copy)
                         self._marks[copy] = _state(copy)
                 return True
+        return False
+
+    def has_updated_input(self) -> bool:
+        """Return whether a copy was both read and changed. A `noatime` mount shows no read."""
+        for original, copy in self.copies.items():
+            with suppress(OSError):
+                status = os.lstat(copy)  # `protected_files` would redirect `Path.lstat`.
+                if status.st_atime_ns and status.st_mtime_ns != os.lstat(original).st_mtime_ns:
+                    return True
         return False
 
     def unprotected_names(self) -> str:
@@ -165,10 +175,15 @@ class FolderMirror:
         self._count_copy(original.stat().st_size)
         partial = self.root / ".decmesh-partial-copy"
         with own_reads():
-            shutil.copy2(original, partial)
+            _copy_unread(original, partial)
             mirror = self._mirrored(original)
             mirror.unlink()  # `protected_files` would take a rename onto the link for a change.
             self.copies[original] = partial.replace(mirror)
+
+
+def _copy_unread(original: Path, copy: Path) -> None:
+    shutil.copy2(original, copy)
+    os.utime(copy, ns=(0, _modified_ns(copy)))
 
 
 def _stays_linked(folder: Path) -> bool:
