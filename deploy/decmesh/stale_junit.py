@@ -20,7 +20,7 @@ def remove_stale_junit(arguments: Sequence[str]) -> None:
     for name in _values(arguments):
         with suppress(OSError, ValueError):  # The command reports an unusable path.
             path = Path(os.path.realpath(name))
-            if _has_results(path):
+            if has_results(path):
                 _remove(path)
 
 
@@ -32,7 +32,8 @@ def _values(arguments: Sequence[str]) -> Iterator[str]:
             yield argument.partition("=")[2]
 
 
-def _has_results(path: Path) -> bool:
+def has_results(path: Path) -> bool:
+    """Return whether a path is a JUnit file of any tool. Raises OSError."""
     if not path.is_file():
         return False
     with path.open("rb") as file:

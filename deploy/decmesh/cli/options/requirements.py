@@ -8,6 +8,7 @@ import typer
 
 from decmesh.failure import FailedError
 from decmesh.scenario.uses import INSPECT
+from decmesh.stale_junit import has_results
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import Scenario
 
@@ -16,12 +17,14 @@ if TYPE_CHECKING:
 
 
 def _checked_file(path: Path | None) -> Path | None:
-    """Reject a path that cannot become a file, before any time is spent on runs."""
+    """Reject a path that cannot become a file or holds other data, before any run."""
     if path is None:
         return None
     try:
         if path.is_dir():
             raise typer.BadParameter(f"{path} is a folder; name a file, e.g. {path / 'junit.xml'}")
+        if path.is_file() and path.stat().st_size and not has_results(path):
+            raise typer.BadParameter(f"{path} exists, and is no JUnit file; choose another file")
         existing = next(parent for parent in path.absolute().parents if parent.exists())
     except OSError as error:
         raise typer.BadParameter(f"{path}: {error.strerror}; choose another file") from error
