@@ -9,7 +9,7 @@ from plant_server.session.engines import MUJOCO_REQUIREMENT
 from protocol.process.exit_codes import ExitCode
 
 REQUIREMENTS = {
-    "foxglove": "foxglove-sdk>=0.30",
+    "foxglove": "websockets>=15",
     "import": "mujoco>=4.0",
     "mujoco": MUJOCO_REQUIREMENT,
     "parquet": "pyarrow>=17",

@@ -20,7 +20,7 @@ class Client:
 
     def __init__(self, server: PageServer) -> None:
         self.server = server
-        self.token = server.token
+        self.token = server.token.text
 
     def request(self, method: str, path: str, body: str | None = None) -> tuple[int, bytes]:
         connection = http.client.HTTPConnection("127.0.0.1", self.server.server_port, timeout=30.0)
