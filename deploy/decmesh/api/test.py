@@ -15,7 +15,7 @@ from decmesh.api.scenario import Changes, EditableScenario, for_workers
 from decmesh.api.sweeps import listed, open_sweep, reject
 from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.scenario.key_units import in_key_unit
-from decmesh.scenario.user_code.controller_check import imports_until
+from decmesh.scenario.user_code.controller_check import collecting_hung_imports, imports_until
 from decmesh.scenario.uses import TEST
 from decmesh.tolerance.plans.options import deadline_after
 
@@ -56,12 +56,12 @@ def test(
     with naming_arguments():
         deadline = deadline_after(in_key_unit("time_s", time_s))
         given = (each for group in scenarios for each in listed(group))
-        with imports_until(deadline):
+        with imports_until(deadline), collecting_hung_imports() as hung:
             specs = [_specification(one, set, seed) for each in given for one in _expanded(each)]
         if not specs:
             reject("no scenario to test; pass at least one, e.g. decmesh.test('robot.toml')")
         with open_sweep(EVALUATIONS, out, scheduler, workers, name=folder_name(specs)) as sweep:
-            suite = Suite(specs, sweep)
+            suite = Suite(specs, sweep, hung_imports=hung)
             result = suite.run(deadline)
             write_result(result)
             if suite.interruption is not None:

@@ -36,7 +36,7 @@ from typing import Any, Generic, NamedTuple, Protocol, Self, TypeVar
 from decmesh.failure import FailedError
 from decmesh.isolation import call_watch, machine
 from decmesh.isolation.allocator import retain_freed_memory
-from decmesh.isolation.call_watch import CallWatch, WorkerEnd
+from decmesh.isolation.call_watch import CallWatch, Hangs, WorkerEnd
 from decmesh.isolation.exit_with_parent import request_kill
 from decmesh.isolation.machine_errors import MachineError, kill_error, machine_checked
 from protocol.process.custom_children import QUIET_TRACKER, tie_children
@@ -146,7 +146,7 @@ class LocalPool(Generic[Work, Result]):
         self._busy: dict[Any, tuple[Work, int]] = {}
         """For each busy connection: its task, and the number of workers that died running it."""
         self._workers_max = machine.usable_cores()
-        self._hung: set[tuple[str, str]] = set()
+        self._hangs = Hangs()
         self._polled_s = 0.0
 
     def __enter__(self) -> Self:
@@ -226,12 +226,12 @@ class LocalPool(Generic[Work, Result]):
         self._polled_s = time.monotonic()
         for connection in list(self._busy):
             process, watch, _ = self._workers[connection]
-            known_hangs = len(self._hung)
+            known_hangs = len(self._hangs.functions)
             if not process.is_alive():
                 if not connection.poll():
                     yield self._death(connection)
             elif hang := watch.hang(process.pid or 0):
-                if len(self._hung) > known_hangs:
+                if len(self._hangs.functions) > known_hangs:
                     self._on_note(hang)
                 self._stop_worker(connection, with_descendants=True)
                 yield self._busy.pop(connection)[0], DEATHS_MAX, LostWorkError(hang)
@@ -257,7 +257,7 @@ class LocalPool(Generic[Work, Result]):
         self._stop_all(with_descendants=True)
 
     def _start_worker(self) -> Any:
-        context, watch = get_context("spawn"), CallWatch(self._hung)
+        context, watch = get_context("spawn"), CallWatch(self._hangs)
         parent_end, child_end = context.Pipe()
         arguments = self._work, child_end, watch.worker_end
         process = context.Process(target=_serve, args=arguments, daemon=True)
@@ -274,7 +274,7 @@ class LocalPool(Generic[Work, Result]):
         return parent_end
 
     def _fork_worker(self) -> Any:
-        context, watch = get_context("fork"), CallWatch(self._hung)
+        context, watch = get_context("fork"), CallWatch(self._hangs)
         parent_end, child_end = context.Pipe()
         arguments = self._work, child_end, watch.worker_end
         process = context.Process(target=_serve_in_fork, args=arguments, daemon=True)
@@ -396,10 +396,24 @@ def reset_start_method() -> None:
 def result_or_error(work: Callable[[], Result]) -> Result | MachineError:
     """Call a function, and return an error of the machine as a value for another process."""
     try:
-        with machine_checked():
+        with machine_checked(), returning_once():
             return work()
     except MachineError as error:
         return error
+
+
+@contextmanager
+def returning_once() -> Iterator[None]:
+    """End any fork that leaves the block, because it would reply as a second worker.
+
+    `call_counter` ends the forks of Python code earlier, but does not see those of C code.
+    """
+    pid = os.getpid()
+    try:
+        yield
+    finally:
+        if os.getpid() != pid:
+            os._exit(ExitCode.OK)
 
 
 def exit_with_parent() -> None:

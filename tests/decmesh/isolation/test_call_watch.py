@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from decmesh.isolation import call_watch, forks
+from decmesh.isolation import call_watch, forks, service_clock
 from decmesh.isolation.workers import LocalPool, never
 from module_agent.custom.calls import CallCounter
 from protocol.process import suspension
@@ -23,6 +23,7 @@ pytestmark = pytest.mark.processes
 def short_timeouts(monkeypatch):
     for name, value in (("TIMEOUT_S", 0.3), ("REPEAT_TIMEOUT_S", 0.1), ("POLL_S", 0.02)):
         monkeypatch.setattr(call_watch, name, value)
+    monkeypatch.setattr(call_watch, "SEARCH_TIMEOUT_S", 0.06)
     monkeypatch.setattr(call_watch, "STACK_TIMEOUT_S", 60.0)
 
 
@@ -63,11 +64,47 @@ def test_the_programs_of_a_hung_call_end_too(tmp_path, monkeypatch):
     eventually(lambda: not alive(int(folder.name)))
 
 
-def test_only_a_search_waits_less_for_a_function_that_has_hung(tmp_path):
+@pytest.mark.slow
+def test_code_that_has_hung_gets_a_shorter_timeout(tmp_path, monkeypatch):
+    monkeypatch.setattr(call_watch, "TIMEOUT_S", 1.0)
     file = custom_file(tmp_path, "time.sleep(1e6)")
-    results, notes = outcomes([(file, True), (file, True), (file, False)])
-    assert ["0.1 s" in result for result in results] == [False, True, False]
+    results, notes = outcomes([(file, False), (file, True), (file, False)])
+    assert [result.split("within ")[1].split()[0] for result in results] == ["1", "0.06", "0.1"]
     assert len(notes) == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_import", [False, True])
+def test_a_hung_start_fails_only_its_task(tmp_path, monkeypatch, is_import):
+    monkeypatch.setattr(call_watch, "START_TIMEOUT_S", 0.5)
+    (other := tmp_path / "other").mkdir()
+    file = custom_file(tmp_path, "pass", "time.sleep(1e6)")
+    if is_import:
+        file.write_text("import time\ntime.sleep(1e6)\n")
+    (hung, healthy), _ = outcomes([(file, False), (custom_file(other, "pass"), False)])
+    assert "import or constructor did not return within 0.5 s" in hung
+    assert f"mine.py:{2 if is_import else 4}" in hung
+    assert healthy == "1.0"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fork", ["os.fork()", "ctypes.PyDLL(None).fork()"])
+@pytest.mark.parametrize("in_constructor", [False, True])
+def test_a_fork_that_returns_does_not_reply(tmp_path, monkeypatch, fork, in_constructor):
+    monkeypatch.setattr(call_watch, "TIMEOUT_S", 600.0)
+    code = f"self.child = {fork}; self.child and os.waitpid(self.child, 0)"
+    reply = "return 2.0 if self.child else 3.0"
+    file = custom_file(tmp_path, *((reply, code) if in_constructor else (f"{code}; {reply}",)))
+    assert outcomes([(file, False)] * 2) == (["2.0"] * 2, [])
+    allow_forks(monkeypatch)
+    assert forks.call_isolated(lambda: call_custom((file, False)), 1e9) == "2.0"
+
+
+@pytest.mark.slow
+def test_a_fork_keeps_its_exit_code(tmp_path, monkeypatch):
+    monkeypatch.setattr(call_watch, "TIMEOUT_S", 600.0)
+    call = "return os.waitstatus_to_exitcode(os.waitpid(os.fork() or sys.exit(7), 0)[1])"
+    assert outcomes([(custom_file(tmp_path, call), False)]) == (["7.0"], [])
 
 
 def test_a_crash_is_reported_with_its_source_line(tmp_path, monkeypatch):
@@ -95,10 +132,13 @@ def test_an_overdue_pool_drops_a_hung_constructor(tmp_path):
 @pytest.fixture
 def polled(monkeypatch):
     """Return a function that polls a watch once per call number, with a given time in between."""
-    watch, clock = call_watch.CallWatch(set()), SimpleNamespace(now_s=0.0)
+    watch, clock = call_watch.CallWatch(call_watch.Hangs()), SimpleNamespace(now_s=0.0)
     monkeypatch.setattr(suspension, "time", SimpleNamespace(monotonic=lambda: clock.now_s))
 
-    def poll(calls, step_s=0.02, pid=None, file="mine.py"):
+    monkeypatch.setattr(service_clock, "_sample", lambda _pid: (0.0, False))
+
+    def poll(calls, step_s=0.02, pid=None, file="mine.py", code=0):
+        watch.worker_end.published.code = code
         monkeypatch.setattr(watch, "_stack", lambda _pid: [call_watch.Frame(file, 1, "vote")])
         for call in calls:
             clock.now_s += step_s
@@ -107,6 +147,7 @@ def polled(monkeypatch):
                 return "hung"
         return "running"
 
+    poll.replace_worker = lambda: watch._start_timing(0, os.getpid())
     return poll
 
 
@@ -114,6 +155,32 @@ def test_a_long_run_or_constructor_is_no_hang(polled):
     assert polled(call for call in range(1, 20) for _ in range(10)) == "running"
     assert polled([0] * 100) == "running"
     assert polled([20] * 20) == "hung"
+
+
+def test_a_shorter_timeout_needs_the_same_code_and_place(polled):
+    assert polled([1] * 20) == "hung"
+    polled.replace_worker()
+    assert polled([2] * 12) == "hung"
+    polled.replace_worker()
+    assert polled([3] * 12, code=1) == "running"
+    assert polled([4] * 12, file="other.py") == "running"
+
+
+def test_a_slow_call_that_has_returned_keeps_the_timeout_long(polled):
+    assert polled([1] * 4 + [2] * 20) == "hung"
+    polled.replace_worker()
+    assert polled([3] * 12) == "running"
+
+
+def test_a_wait_for_a_core_is_no_repeated_hang(polled, monkeypatch):
+    assert polled([1] * 20) == "hung"
+    polled.replace_worker()
+    monkeypatch.setattr(service_clock, "_sample", lambda _pid: (0.0, True))
+    assert polled([2] * 12) == "running"
+
+
+def test_a_constructor_may_take_longer_than_a_call(polled):
+    assert polled([1] * 100, code=-1) == "running"
 
 
 def test_a_suspended_command_is_no_hang(polled):
