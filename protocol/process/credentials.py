@@ -10,7 +10,7 @@ process accepts only the messages that the sender's role permits (`wire.access`)
 from typing import Any
 
 from protocol.process.addresses import Reach, reach
-from protocol.process.rig_folder import secret_file, shared_secret
+from protocol.process.rig_folder import delete_sessions, secret_file, shared_secret
 from protocol.robot.scenario import ScenarioError, Security
 from protocol.wire.access import Access, access_control
 from protocol.wire.wiring import Rig
@@ -54,12 +54,13 @@ def prepare_credentials(rig: Rig, known: str | None = None) -> str | None:
 
 
 def delete_credentials(rig: Rig) -> None:
-    """Delete the secret, so that the next run on these ports gets a new one.
+    """Delete the secret and the session files, so that the next run on these ports gets a new one.
 
     Raises `OSError`.
     """
     if rig.security is Security.SECRET:
         secret_file(rig.base_port).unlink(missing_ok=True)
+    delete_sessions(rig.base_port)
 
 
 def certificate_problem(rig: Rig, role: str) -> str | None:

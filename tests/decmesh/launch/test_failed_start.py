@@ -22,7 +22,7 @@ def test_only_a_run_without_results_is_removed(tmp_path, last_tick, is_kept):
     with SpoolWriter(folder / SPOOL, whole.scenario) as writer:
         for record in (record for record in whole.ticks if record.tick <= last_tick):
             writer.append(record, None)
-    own, others = {SCENARIO, "hip.board.json", "hip.session.json"}, {"notes", "knee.board.json"}
+    own, others = {SCENARIO, "hip.board.json"}, {"notes", "knee.board.json"}
     for name in own | others:
         (folder / name).touch()
     scenario = load("paper", ['board.hip.command=["agent"]'])

@@ -14,6 +14,7 @@ from decmesh.isolation import exit_with_parent
 from decmesh.launch.programs import NoProgramError, board_command
 from decmesh.scenario.load import load
 from module_agent.firmware.config import board_file
+from protocol.process.rig_folder import session_file
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.board_file import encode_board_file
 from tests.system.rig import alive, eventually
@@ -31,7 +32,7 @@ def test_placeholders_in_a_command_are_substituted(
         "{python}", "--joint={joint}", "{endpoint}", "{listen}", "{board}", "{}"
     )
     command = board_command(scenario, "knee", file=tmp_path / "scenario.json")
-    config, session = tmp_path / "knee.board.json", tmp_path / "knee.session.json"
+    config, session = tmp_path / "knee.board.json", session_file(17700, "knee")
     assert command[-6:] == [
         sys.executable, "--joint=knee", "tcp/127.0.0.1:17700", "tcp/127.0.0.1:17702", str(config),
         "{}",

@@ -1,0 +1,32 @@
+"""The placeholder for the home folder."""
+
+import json
+
+import pytest
+
+from decmesh.scenario.load import load
+from protocol.process.home_folder import stored_form, with_home, without_home
+from protocol.robot.scenario import decode
+
+
+@pytest.mark.parametrize(
+    ("home", "text", "expected"),
+    [
+        ("/users/jo", "/users/jo/law.py", "~/law.py"),
+        ("/users/jo/", "--in=/users/jo:/users/jo/a", "--in=~:~/a"),
+        ("/users/jo", "No such file: '/users/jo/a'", "No such file: '~/a'"),
+        ("/users/jo", "/users/joe/a /users/jo.b /copy/users/jo/a", None),
+        ("/", "/users/jo / a", None),
+    ],
+)
+def test_only_the_whole_home_folder_is_replaced(monkeypatch, home, text, expected):
+    monkeypatch.setenv("HOME", home)
+    assert without_home(text) == (expected or text)
+
+
+def test_a_stored_command_is_restored_and_keeps_its_tilde(tmp_path, monkeypatch):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    command = [f"{tmp_path}/board", f"--gains={tmp_path}/hip.json", "~/remote", "{board}"]
+    scenario = load("paper", [f"board.hip.command={json.dumps(command)}"])
+    assert str(tmp_path).encode() not in stored_form(scenario)
+    assert with_home(decode(stored_form(scenario))) == scenario
