@@ -13,11 +13,11 @@
 import os
 import shutil
 from collections import deque
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-from contextvars import ContextVar
+from contextlib import suppress
 from itertools import islice
 from pathlib import Path
+
+from decmesh.protected_files import own_reads
 
 COPIES_MAX, BYTES_MAX = 1000, 64_000_000
 """The files and folders that are copied, and their total size."""
@@ -27,17 +27,6 @@ PACKAGE_FOLDERS = "__pycache__", "node_modules", "site-packages"
 RECORDINGS_FOLDER = "runs"
 OUTPUT_MARKS = "run.mcap", "run.spool", "runs.jsonl"
 """A folder with one of these files is an output folder of decmesh."""
-IS_OWN_READ = ContextVar("is_own_read", default=False)
-
-
-@contextmanager
-def own_reads() -> Iterator[None]:
-    """Keep the files that the block reads from counting as inputs of custom code."""
-    token = IS_OWN_READ.set(True)
-    try:
-        yield
-    finally:
-        IS_OWN_READ.reset(token)
 
 
 class FolderMirror:

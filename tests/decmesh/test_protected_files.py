@@ -13,7 +13,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from decmesh.isolation.protected_files import protected_files
+from decmesh.protected_files import protected_files
 
 
 def written(run):

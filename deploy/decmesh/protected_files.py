@@ -23,15 +23,25 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
+from contextvars import ContextVar
 from functools import partial, wraps
 from pathlib import Path
 from tempfile import mkdtemp
 from typing import Any
 
-from decmesh.isolation.folder_mirror import own_reads
-
 DEVICE_FOLDERS = "/dev/", "/proc/", "/sys/"
 _Function = Callable[..., Any]
+IS_OWN_READ = ContextVar("is_own_read", default=False)
+
+
+@contextmanager
+def own_reads() -> Iterator[None]:
+    """Keep the files that the block reads from counting as inputs of custom code."""
+    token = IS_OWN_READ.set(True)
+    try:
+        yield
+    finally:
+        IS_OWN_READ.reset(token)
 
 
 class _Copies:
