@@ -10,12 +10,14 @@ pytestmark = pytest.mark.slow
 
 TICKS = 200
 NOTEBOOK = """
+import os
 import threading
 
 import decmesh
 
 threading.Thread(target=threading.Event().wait, daemon=True).start()  # As in a Jupyter kernel.
 CALLS = []
+LOG = os.path.abspath("hip.csv")
 
 
 class Law:
@@ -24,7 +26,7 @@ class Law:
 
     def torque_nm(self, seen):
         CALLS.append(seen.tick)
-        with open("hip.csv", "a") as file:
+        with open(LOG, "a") as file:
             print(seen.tick, file=file)
         load = seen.body.supported
         feedback_nm = stiffness() * seen.controlled.rad + 20.0 * seen.rate_rad_s
@@ -56,6 +58,20 @@ def stiffness():
     return 60.0
 """
 """A cell's `open` calls IPython's reference to `io.open`. The cache cannot be sent to a worker."""
+CELL_OPEN = """
+import io
+
+io_open = io.open
+
+
+def open(*arguments):
+    return io_open(*arguments)
+
+
+def stiffness():
+    return 60.0
+"""
+"""A cell's `open` is sent to the worker by value, with its reference to `io.open`."""
 POOLED_LIBRARY = """
 from concurrent.futures import ThreadPoolExecutor
 
@@ -83,6 +99,10 @@ def test_a_follow_up_in_the_kernel_does_not_extend_the_log(tmp_path):
     status, calls, rows = run_notebook(tmp_path, CACHE_AND_IPYTHON)
     assert calls > TICKS
     assert (status, rows) == ("pass", TICKS)
+
+
+def test_the_open_of_a_cell_is_protected_outside_the_kernel(tmp_path):
+    assert run_notebook(tmp_path, CELL_OPEN) == ("pass", TICKS, TICKS)
 
 
 def test_a_library_with_a_thread_pool_is_followed_up_outside_the_kernel(tmp_path):

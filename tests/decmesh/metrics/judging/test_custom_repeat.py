@@ -185,3 +185,13 @@ def test_a_repeat_waits_until_a_seed_from_the_clock_differs(monkeypatch):
     for elapsed_s in (0.1, 0.5):
         await_next_second(elapsed_s)
     assert waits_s == pytest.approx([0.75 + repeatability.COARSE_CLOCK_LAG_S, 0.0])
+
+
+def test_explain_keeps_a_law_with_unseeded_noise_in_the_copy(folder):
+    write_robot(False, "run.duration_s = 3\nrun.tick_ms = 5")
+    law = LAW.format(is_stable=False).replace("return ", "return random.gauss(0, 1e-3) ")
+    Path("law.py").write_text(f"import random{law}")
+    decmesh("run", "robot.toml", "--twin", "--no-mcap", "--out", "fall", cwd=folder)
+    result = decmesh("explain", "fall", "--controllers", ".", "--runs", "2", cwd=folder)
+    assert "not bit-identical" in result.stderr
+    assert "real folder" not in result.stderr

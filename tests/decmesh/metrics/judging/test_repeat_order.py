@@ -13,6 +13,7 @@ from decmesh.scenario.load import load
 from protocol.robot.scenario import ScenarioError
 from tests.commands import decmesh
 from tests.decmesh.emulation import needs_linux
+from tests.module_agent.step.projects import needs_compiler
 
 pytestmark = pytest.mark.usefixtures("_in_empty_folder")
 TICKS = 1000
@@ -45,6 +46,19 @@ class Servo:
         law_nm = 60 * seen.error_rad + 20 * seen.rate_rad_s + state["sum_nm"]
         return -load.mass_kg * 9.81 * load.x_m - law_nm
 """
+C_LAW = r"""
+#include <stdio.h>
+#include "decmesh_servo.h"
+
+float law(const decmesh_config *config, const decmesh_servo_input *seen) {
+  static FILE *log;
+  (void)config;
+  if (!log) log = fopen(LOG, "w");
+  fprintf(log, "%g\n", seen->error_rad);
+  fflush(log);
+  return -seen->gravity_nm_rad * seen->sway_rad - 60 * seen->error_rad - 20 * seen->rate_rad_s;
+}
+"""
 IN_GLOBAL, IN_LIBRARY = "globals()", "vars(numpy)"
 REQUIRED = "--require", "fell == 0"
 UNPLUG = "event=[{at_s=0.29, do='unplug', joint='knee'}]"
@@ -63,6 +77,11 @@ def law(state: str = IN_GLOBAL) -> str:
     return 'board.hip.controller = "law:Servo"'
 
 
+def c_law(log: str = "hip.log") -> str:
+    Path("law.c").write_text(f"#define LOG {json.dumps(log)}{C_LAW}")
+    return 'board.hip.controller = "law.c:law"'
+
+
 def robot(*boards: str) -> str:
     lines = 'extends = "wireless"', "run.duration_s = 1", "link = [{ loss = 0.4 }]", *boards
     Path("robot.toml").write_text("\n".join(lines))
@@ -74,9 +93,9 @@ def status(file: str, *options: str) -> str:
     return json.loads(Path("judged/summary.json").read_text())["status"]
 
 
-def test_only_a_robot_whose_laws_are_all_programs_has_its_repeat_first():
+def test_only_a_robot_whose_laws_all_start_afresh_has_its_repeat_first():
     robots = [(), (program(),), (law(),), (law(), program(joint="knee"))]
-    are_first = [follow_up_run._has_only_programs(load(robot(*each))) for each in robots]
+    are_first = [follow_up_run._starts_afresh(load(robot(*each))) for each in robots]
     assert are_first == [False, True, False, False]
 
 
@@ -92,6 +111,21 @@ def test_the_log_of_a_program_begins_with_the_run(is_absolute, buffering):
     assert len(own_lines) >= TICKS
     assert log.read_text().splitlines()[:TICKS] == own_lines[:TICKS]
     assert len(Path("starts").read_text().splitlines()) == 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("code", [pytest.param(c_law, marks=needs_compiler), program])
+@pytest.mark.parametrize("command", [("run", "--twin", "--no-mcap"), ("test", "--workers=1")])
+def test_a_log_at_an_absolute_path_begins_with_the_run_of_the_command(code, command):
+    log = Path("hip.log").absolute()
+    file = robot(code(str(log)), "election.rounds = 3")
+    decmesh("run", file, "--twin", "--no-mcap", cwd=Path.cwd())
+    own_lines = log.read_text().splitlines()
+    log.unlink()
+    robot(code(str(log)), "election.rounds = 3", 'require = ["fell == 0"]')
+    assert decmesh(*command, file, cwd=Path.cwd()).returncode == 0
+    assert len(own_lines) >= TICKS
+    assert log.read_text().splitlines()[:TICKS] == own_lines[:TICKS]
 
 
 @pytest.mark.slow
@@ -114,7 +148,7 @@ def test_an_error_of_the_first_repeat_hides_no_later_fall(events, expected, monk
         raise ScenarioError("no such robot")
 
     monkeypatch.setattr(follow_up_run, "failures_without_faults", fail)
-    monkeypatch.setattr(follow_up_run, "_has_only_programs", lambda _scenario: True)
+    monkeypatch.setattr(follow_up_run, "_starts_afresh", lambda _scenario: True)
     run = simulated(load("wireless", ["run.duration_s=0.3", "link.loss=0.6", *events]))
     analysis = RunAnalysis(run, follow_up=FollowUpPolicy.GATE)
     assert analysis.follow_up_plan().repeats_elections
