@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 
 from decmesh import Scenario
+from decmesh.cli.explain import EARLIER_RULES
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.recording.as_scenario import saved_scenario
@@ -81,8 +82,13 @@ def test_explain_follows_up_by_the_stored_rules(spool, tmp_path):
     done = succeeded("explain", spool, "--runs", "2", "--out", file, "--json")
     is_failing = spool == FAILING
     assert json.loads(done.stdout)["status"] == ("fail" if is_failing else "pass")
-    assert done.stderr.count(CHANGED_RULES) == file.exists() == is_failing
-    assert not (is_failing and "rules =" in file.read_text())
+    assert done.stderr.count(EARLIER_RULES) == file.exists() == is_failing
+    if is_failing:
+        assert "rules =" not in file.read_text()
+        code = decmesh("test", file, "--workers", "1", "--out", tmp_path / "test").returncode
+        verdict = "passes" if code == ExitCode.OK else "still fails"
+        assert f"under the current rules, the saved scenario {verdict}\n" in done.stderr
+        assert file.read_text().splitlines()[1] == f"# Under the current rules, it {verdict}."
 
 
 def test_a_run_that_names_no_rules_is_followed_up_by_the_first():

@@ -15,6 +15,7 @@ from decmesh.api.argument_errors import with_arguments
 from decmesh.api.assigned import AssigningPool, CaseAssignments, run_assigned
 from decmesh.api.notes import log_note
 from decmesh.failure import FailedError
+from decmesh.kept_files import keeping_files
 from decmesh.sweep.journal import Journal, locked_folder
 from decmesh.sweep.pool import worker_pool
 from decmesh.sweep.runner import Case, Experiment, Result, Sweep
@@ -47,6 +48,7 @@ def open_sweep(
         target = out if is_kept else stack.enter_context(TemporaryDirectory(prefix="decmesh-"))
         path = None if target is None else Path(target)
         folder = stack.enter_context(locked_folder(path, name or ""))
+        stack.enter_context(keeping_files(folder, log_note))
         try:
             yield Sweep(experiment, stack.enter_context(Journal(folder)), pool, on_note=log_note)
         except KeyboardInterrupt as interrupt:

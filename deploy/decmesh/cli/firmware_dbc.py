@@ -4,8 +4,10 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
+from decmesh.atomic_file import atomic_text
 from decmesh.cli.terminal import log
 from decmesh.failure import writing
+from decmesh.kept_files import keeping_files
 from decmesh.recording.can.dbc import NAME_LENGTH_MAX, NO_NODE, Message, Signal, database_text
 from decmesh.recording.can.identifiers import EXTENDED_BASE
 from plant_server.bus.scheduler import BACKGROUND_BYTES
@@ -94,9 +96,10 @@ def refit_dbc(folder: Path, scenario: Scenario, out_folder: Path) -> None:
     if new_path.resolve() == path.resolve():
         log(f"{path} describes another bus; choose another --out to get a file for this one")
         return
-    with writing(out_folder, "--out"):
+    with writing(out_folder, "--out"), keeping_files(out_folder, log):
         out_folder.mkdir(parents=True, exist_ok=True)
-        new_path.write_bytes(fitted.encode())
+        with atomic_text(new_path) as file:
+            file.write(fitted)
     log(f"{path} describes another bus; wrote {new_path} with the template's signals for this one")
     if bus.extended_ids and base <= STANDARD_ID_MAX:
         log(

@@ -6,6 +6,7 @@
    Any other file is kept, and so is a base that a kept file extends.
 3. A kept file must not make a test run other code than the user expects. So nothing is written if a
    kept base does not extend the scenario, or if an edited test belongs to another scenario.
+4. All files are written or none, because a part of the tests could pass.
 """
 
 import os
@@ -17,7 +18,7 @@ from typing import NamedTuple
 
 from msgspec import to_builtins
 
-from decmesh.atomic_file import atomic_text
+from decmesh.atomic_file import write_all
 from decmesh.failure import FailedError, writing
 from decmesh.generated_tests.control.robot import custom_joints
 from decmesh.generated_tests.plan import BASE, OPTIONAL, GeneratedFile
@@ -82,11 +83,8 @@ class TestFolder:
             if is_base and self._robot.resolve() not in _bases(file):
                 raise self._conflict(file, f"does not extend {self._robot}")
         written = [file for file in wanted if file not in kept]
-        for file in written:
-            with writing(file):
-                file.parent.mkdir(parents=True, exist_ok=True)
-                with atomic_text(file) as stream:
-                    stream.write(self._text(wanted[file]))
+        with writing(self._path):
+            write_all({file: self._text(wanted[file]) for file in written})
         needed = {base for file in self._toml_files() if file not in ours for base in _bases(file)}
         deleted = sorted(file for file in ours - {*wanted} if file.resolve() not in needed)
         for file in deleted:

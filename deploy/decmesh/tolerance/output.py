@@ -7,6 +7,7 @@ from pathlib import Path
 from decmesh.atomic_file import atomic_text
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.failure import writing
+from decmesh.kept_files import discard
 from decmesh.progress import progress
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.searches.results import ClaimResult, Failure, ScenarioTraits, StressResult
@@ -45,7 +46,7 @@ def run_with_progress(
     """
     for name in (JSON, PAGE):
         with writing(sweep.folder / name):
-            (sweep.folder / name).unlink(missing_ok=True)
+            discard(sweep.folder / name)
     with progress(folder_name(test), test.budget_ticks) as work:
         return test.run(
             sweep,

@@ -130,5 +130,6 @@ def test_an_interruption_names_the_folder_and_leaves_no_outdated_results(
         Path("x", name).touch()
     with pytest.raises(KeyboardInterrupt, match="out='x'"):
         decmesh.stress("paper", out="x")
-    assert [path.name for path in Path("x").iterdir()] == [JOURNAL]
+    names = {path.name for path in Path("x").iterdir()}
+    assert names == {JOURNAL, "stress.kept-1.json", "stress.kept-1.html"}  # Not in the manifest.
     assert is_unlocked(Path("x"))

@@ -29,7 +29,7 @@ from decmesh.scenario.user_code.precedence import precedence_notes
 
 Layers = Sequence[tuple[Path | None, dict[str, Any]]]
 """The own tables of each file, base first, and then those of settings, which have no path."""
-EXPLAINED_HEADER = "# The smallest failing scenario that decmesh explain found.\n"
+EXPLAINED_HEADER = "# The smallest failing scenario that decmesh explain found"
 JOINTS_SHOWN = 8
 _EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent, config={"defer_build": True})
 
