@@ -214,6 +214,22 @@ def test_unedited_results_are_replaced_without_a_copy(command):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("folder")
+def test_a_new_file_of_the_user_survives_in_a_run_folder():
+    assert error_of("run paper --twin --duration 0.1 --out fresh") is None
+    Path("fresh/events.csv").write_text("mine")
+    assert error_of("export fresh") is None
+    assert Path("fresh/events.kept-1.csv").read_text() == "mine"
+
+
+def test_a_saved_scenario_replaces_no_source_file(tmp_path):
+    (law := tmp_path / "law.py").write_text("mine")
+    with pytest.raises(api.ScenarioError, match=r"law\.py exists"):
+        api.Scenario("paper").save(law)
+    assert law.read_text() == "mine"
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("folder")
 def test_a_study_of_its_own_best_scenario_keeps_that_file():
     options = "--vary link.loss=0:0.1 --optimise leader_p50_ms --samples 4 --workers 1 --out out"
     assert error_of(f"study robot.toml {options}") is None

@@ -250,6 +250,7 @@ def test_controller_that_tampers_with_its_process_does_not_affect_the_run(
     result = decmesh("run", file, *mode, "--set", "run.duration_s=0.05", "--out", "run")
     assert result.returncode == ExitCode.OK, result.stderr
     assert sorted(path.name for path in (tmp_path / "run").iterdir()) == [
+        ".decmesh-files",
         "run.mcap",
         "scenario.json",
         "summary.json",

@@ -239,6 +239,7 @@ def test_without_space_for_run_mcap_the_run_succeeds_and_keeps_its_spool(tmp_pat
     assert line.startswith(f"cannot write to {folder}: File too large")
     assert f"decmesh recover {folder}" in line
     assert {path.name for path in folder.iterdir()} == {
+        ".decmesh-files",
         "run.spool",
         "scenario.json",
         "summary.json",

@@ -143,6 +143,7 @@ def test_repeated_ctrl_c_during_post_processing_gives_no_traceback(
     assert remaining in (
         {"scenario.json", "run.spool"},
         {"scenario.json", "run.spool", "summary.json"},
+        {"scenario.json", "run.spool", "summary.json", ".decmesh-files"},
     )
     assert f"decmesh recover {launched.folder} " in errors
 
@@ -211,7 +212,12 @@ def test_by_hand_run_reports_status_while_waiting_and_writes_the_usual_files(
         for joint in rig.scenario.joints
     ]
     assert [process.wait(TIMEOUT_S) for process in (launcher, *boards)] == [0, 0, 0, 0]
-    assert {file.name for file in out.iterdir()} == {"scenario.json", "summary.json", "run.mcap"}
+    assert {file.name for file in out.iterdir()} == {
+        ".decmesh-files",
+        "scenario.json",
+        "summary.json",
+        "run.mcap",
+    }
     assert json.loads((out / "summary.json").read_text())["state_sha256"] == twin_digest(
         "run.duration_s=0.3"
     )

@@ -174,7 +174,12 @@ def test_results_go_to_a_new_folder_in_runs(tmp_path: Path) -> None:
     assert process.returncode == ExitCode.OK
     (folder,) = (tmp_path / "runs").iterdir()
     assert folder.name.startswith("paper-")
-    assert {path.name for path in folder.iterdir()} == {"run.mcap", "scenario.json", "summary.json"}
+    assert {path.name for path in folder.iterdir()} == {
+        ".decmesh-files",
+        "run.mcap",
+        "scenario.json",
+        "summary.json",
+    }
 
 
 def test_paper_runs_both_controllers_and_writes_figures(tmp_path: Path) -> None:
