@@ -9,6 +9,7 @@ from itertools import product
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.scenario.chain.design import duration_s
 from tests.module_agent.firmware.failsafe import chains
 from tests.module_agent.firmware.failsafe.runs import event
@@ -54,9 +55,7 @@ def unplugs():
             fault = event("unplug", 3, outage_s, joint=f"j{number}")
             scenario = chains.chain(modules, [fault], duration_s(modules))
             run = evaluate(scenario, Policy(FollowUpPolicy.TEST, frozenset()))
-            failed += [
-                f"{fault}: {reason.message}" for reason in run.counted(run.test_gate(()))[:1]
-            ]
+            failed += [f"{fault}: {reason.message}" for reason in run.counted(verdict_gate())[:1]]
         print(f"{modules} modules: {len(failed)} of {2 * modules} do not pass", *failed, sep="\n")
 
 

@@ -9,7 +9,6 @@ from typing import Any, NamedTuple, Self
 from msgspec import Struct
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.judgement import Gate, Reason, Status
 from decmesh.metrics.judging.kinds import Category, VerdictKind
@@ -117,12 +116,6 @@ class JudgedRun(Struct, frozen=True, omit_defaults=True):
     def counted_later(self, gate: Gate) -> list[Reason]:
         """Return the reasons of the follow-up that a gate counts."""
         return list(filter(gate.counts, self.follow_up.reasons)) if self.follow_up else []
-
-    def test_gate(self, allow: Iterable[str], *, strict: bool = False) -> Gate:
-        """Return the gate of `test` and `explain`, which a fatal follow-up never passes."""
-        gate = gates.verdict_gate(strict=strict, allow=allow)
-        is_fatal = self.follow_up is not None and self.follow_up.is_fatal
-        return gates.binding_follow_up(gate) if is_fatal else gate
 
 
 def _without_failover(analysis: RunAnalysis) -> Iterator[str]:

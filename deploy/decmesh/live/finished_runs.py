@@ -67,7 +67,11 @@ def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeV
     leaderless = final_stretches(analysis, analysis.follow_up, analysis.allow)
     return OutcomeView(
         verdict=verdict_text(
-            reasons, analysis.verdicts, len(analysis.requirements), leaderless=leaderless
+            reasons,
+            analysis.verdicts,
+            len(analysis.requirements),
+            leaderless=leaderless,
+            is_followed=analysis.is_followed,
         ),
         headline=headline.format(f"{tick * run.tick_s:.3f} s", fix=divergence_fix(run)),
         cause=cause,

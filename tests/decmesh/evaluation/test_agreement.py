@@ -9,6 +9,7 @@ import pytest
 from decmesh.acceptance.runs import OwnRun
 from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.metrics.judging import durations
+from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.metrics.judging.judgement import Status, status_for
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.sweep.journal import Journal, study_folder
@@ -76,7 +77,7 @@ def event_run(subject, plan, allow=()):
 
 def event_status(subject, plan):
     run = event_run(subject, plan)
-    return status_for(run.counted(run.test_gate(())))
+    return status_for(run.counted(verdict_gate()))
 
 
 def assert_agreement(subject, plan, outcome):
@@ -84,7 +85,7 @@ def assert_agreement(subject, plan, outcome):
     longer = plan._replace(length="follow-up")
     assert subject.longer_scenario(longer, own) == subject.scenario_of(longer)
     event = event_run(subject, plan)
-    reasons = event.counted(event.test_gate(()))
+    reasons = event.counted(verdict_gate())
     assert outcome.failed == (status_for(reasons) is Status.FAIL), plan
     if not outcome.failed and any(reason.kind == "lost-event" for reason in reasons):
         assert outcome.rested, plan
@@ -206,7 +207,7 @@ def test_an_allowed_warning_has_the_same_effect_on_both(claim, fault, allowed, f
     with running(tmp_path, str(file), [], [parse_claim(claim)], [allowed]) as (subject, runner):
         (outcome,) = runner.run([plan := Plan((fault,))])
     event = event_run(subject, plan, [allowed])
-    assert outcome.failed == bool(event.counted(event.test_gate([allowed]))) == fails
+    assert outcome.failed == bool(event.counted(verdict_gate(allow=[allowed]))) == fails
 
 
 @pytest.mark.parametrize(("kind", "share"), [("motor-weak", 0.5), ("unplug", None)])

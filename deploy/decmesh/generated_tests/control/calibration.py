@@ -25,6 +25,7 @@ from decmesh.generated_tests.control.steps import Step, Theme, timeline, whole_t
 from decmesh.generated_tests.plan import GeneratedFile, Omission, Settings, first_problem
 from decmesh.metrics.judging.allow_lists import WITHOUT_FOLLOW_UP
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.scenario.schema.units import Table
 from protocol.robot.scenario import ScenarioError
 
@@ -136,7 +137,7 @@ class Calibration:
         follow_up = FollowUpPolicy.TEST if follows else FollowUpPolicy.NEVER
         policy = Policy(follow_up, allow, raises=True)
         run = evaluate(scenario, policy, measure=lambda analysis: {"motion": motion_of(analysis)})
-        reasons = (each.kind or each.message for each in run.counted(run.test_gate(allow)))
+        reasons = (each.kind or each.message for each in run.counted(verdict_gate(allow=allow)))
         return Trial(run.numbers["motion"] if run.complete else None, next(reasons, None))
 
     def file(self, theme: Theme, *, with_code: bool) -> GeneratedFile:

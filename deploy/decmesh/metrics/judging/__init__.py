@@ -1,11 +1,10 @@
 """Whether a run passes: its warnings, its requirements and the one judgement.
 
 `RunAnalysis.judgement` joins the parts. `verdicts` finds the warnings, `reasons` classifies them,
-and a gate from `gates` selects those that count. Ten questions need another simulation:
+and a gate from `gates` selects those that count. Nine questions need another simulation:
 
     Question                                        Simulation                  Module
     Does the robot fail after the end?              The run, continued          follow_up_run
-    Would that failure occur anyway?                The same, without faults    follow_up_run
     Does its motion settle?                         The run, in longer stages   extension
     Does a swing fade?                              The same stages             faded_chatter
     Does custom code drive the sway?                Two perturbed repeats       driven_motion
@@ -15,7 +14,7 @@ and a gate from `gates` selects those that count. Ten questions need another sim
     Does custom code repeat the run?                The run again               repeatability
     Would brakes prevent the fall? Only a hint.     With brakes                 limp_fall
 
-The first seven are parts of the follow-up, which `RunAnalysis.follow_up_plan` decides on.
+The first six are parts of the follow-up, which `RunAnalysis.follow_up_plan` decides on.
 `durations` has its lengths. `custom_repeat` isolates custom code that runs again.
 
 The code uses six terms for failed elections. `metrics/network` decides all but the last:

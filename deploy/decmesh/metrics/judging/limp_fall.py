@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from decmesh.metrics.injected.faults import outages
 from decmesh.metrics.judging.fall_cause import RECENT_S
-from decmesh.metrics.judging.follow_up import FollowUp, FollowUpPolicy
+from decmesh.metrics.judging.follow_up import FollowUp, can_follow, is_built_in
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import continuation
 from decmesh.recording.trajectory import Simulation
@@ -80,7 +80,9 @@ def joints_to_brake(
         return ()
     suspects = fall.limp_joints if fall.is_after_outage else ()
     ticks = round((fall.time_s + POSTPONED_S) / run.tick_s)
-    is_quick = ticks <= REPEATED_TICKS_MAX and FollowUpPolicy.BUILT_IN.covers(run.scenario)
+    is_quick = (
+        ticks <= REPEATED_TICKS_MAX and can_follow(run.scenario) and is_built_in(run.scenario)
+    )
     if not (may_repeat and is_quick):
         return suspects
     try:

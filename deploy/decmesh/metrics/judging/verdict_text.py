@@ -4,12 +4,13 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from decmesh.metrics.judging.judgement import Reason, status_for
-from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
+from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.leaderless_text import leaderless_text, with_leaderless
 from decmesh.metrics.network.leaderless import Leaderless
 from protocol.counts import counted
 
 SHOWN_PER_KIND = 8
+ONLY_THE_RUN = "this covers only the run"
 _CAUSES = re.compile(r"; (\d[\d,]* caused by [^;]*?)(?:; (.*))? \[failed-elections\]$")
 _NEXT_CAUSE = re.compile(r", (\d[\d,]*|others|some) by ")
 """These two follow the wording of `FailedElections.text`."""
@@ -21,11 +22,18 @@ def verdict_text(
     requirements: int = 0,
     *,
     leaderless: Sequence[Leaderless] = (),
+    is_followed: bool = True,
     verbose: bool = False,
 ) -> str:
     """Return the status and the `main_reason`, e.g. `FAIL: the body fell at 1.2 s [fall]`."""
     reason = main_reason(reasons, warnings, requirements, leaderless=leaderless, verbose=verbose)
-    return f"{status_for(reasons).name}: {reason}"
+    return f"{status_for(reasons).name}: {with_scope(reason, reasons, is_followed=is_followed)}"
+
+
+def with_scope(text: str, reasons: Sequence[Reason], *, is_followed: bool) -> str:
+    """Add that a verdict lacks a follow-up, unless the run has ended in a way that allows none."""
+    has_ended = any(each.category in (Category.FATAL, Category.UNFINISHED) for each in reasons)
+    return text if is_followed or has_ended else f"{text}; {ONLY_THE_RUN}"
 
 
 def main_reason(

@@ -6,6 +6,7 @@ from typing import NamedTuple, Self
 from decmesh.evaluation.judged_run import JudgedRun, Numbers
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUp
+from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.metrics.judging.judgement import Status, status_for
 from decmesh.metrics.judging.kinds import Category, VerdictKind
 from decmesh.metrics.judging.leaderless_text import reported
@@ -52,7 +53,7 @@ class Outcome(NamedTuple):
     @classmethod
     def of(cls, run: JudgedRun, allow: Iterable[str], *, strict: bool) -> Self:
         """Judge a run with the `outcome_values` as a test does."""
-        gate = run.test_gate(allow, strict=strict)
+        gate = verdict_gate(strict=strict, allow=allow)
         reasons, follow_up = run.counted(gate), run.follow_up
         measured = {text: each.value is not None for text, each in run.requirements.items()}
         failures = list[Failure]()

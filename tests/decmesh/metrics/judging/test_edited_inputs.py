@@ -5,6 +5,7 @@ import subprocess
 import pytest
 
 from decmesh.acceptance.runs import OwnRun
+from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.metrics.judging.judgement import Status, status_for
 from decmesh.scenario.load import load
 from decmesh.sweep.user_inputs import changed, edited_inputs, observed
@@ -45,7 +46,7 @@ def test_only_the_edit_of_another_writer_withdraws_a_pass(tmp_path, monkeypatch,
     )
     with observed(tmp_path):
         run = OwnRun(scenario, frozenset(), 0).evaluate()
-    reasons = run.counted(run.test_gate(()))
+    reasons = run.counted(verdict_gate())
     assert status_for(reasons) is status
     assert ("gain.txt" in str(reasons)) == (status is Status.INCONCLUSIVE)
 

@@ -10,6 +10,7 @@ from decmesh.evaluation.policy import Policy
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.faulty_elections import drift_reason, unexcused_elections
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.metrics.network.timer_forecast import TimerForecast
 from decmesh.scenario.load import load
 from decmesh.tolerance.explanation.hardware_errors import HardwareErrors
@@ -108,8 +109,8 @@ def test_drift_beyond_the_follow_up_fails_only_a_test_and_can_be_allowed():
     run = analysis(*CRYSTALS)
     tested = evaluate(run.trajectory.scenario, Policy(FollowUpPolicy.TEST))
     assert run.status == "pass"
-    assert [each.kind for each in tested.counted(tested.test_gate(()))] == ["failed-elections"]
-    assert not tested.counted(tested.test_gate(["failed-elections"]))
+    assert [each.kind for each in tested.counted(verdict_gate())] == ["failed-elections"]
+    assert not tested.counted(verdict_gate(allow=["failed-elections"]))
 
 
 def test_the_forecast_gives_the_openings_of_skewed_timers():

@@ -7,6 +7,7 @@ import pytest
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.recording.trajectory import simulated
 from module_agent.firmware.config import board_config
 from protocol.robot.states import State
@@ -87,7 +88,7 @@ def test_random_chains_are_calm():
 def test_an_unplugged_board_passes_a_test(modules, joint, outage_s):
     robot = chain(modules, [event("unplug", 3, outage_s, joint=joint)], 12)
     run = evaluate(robot, Policy(FollowUpPolicy.TEST, frozenset()))
-    assert run.counted(run.test_gate(())) == []
+    assert run.counted(verdict_gate()) == []
 
 
 @pytest.mark.slow
