@@ -13,9 +13,9 @@ import re
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
+from deploy.codegen.categories import reason_categories
 from deploy.codegen.commands import commands
 from deploy.codegen.contents import contents
-from deploy.codegen.gate_tables import gate_table, reason_categories
 from deploy.codegen.run_tables import channels, exit_codes, run_ends, scenarios
 from deploy.codegen.scenario_keys import command_placeholders, scenario_keys
 from deploy.codegen.study_measures import study_measures
@@ -29,7 +29,6 @@ TABLES: dict[str, Callable[[], str]] = {
     "command-places": command_placeholders,
     "commands": commands,
     "exit-codes": exit_codes,
-    "gates": gate_table,
     "reason-categories": reason_categories,
     "run-ends": run_ends,
     "scenario-keys": scenario_keys,

@@ -45,6 +45,7 @@ STOP_TIMEOUT_S = 5.0
 WIDTH = {"COLUMNS": "80"}
 """The width of the documented output. In a terminal, commands would inherit another from pytest."""
 MARK = "@@ end of block"
+SHOW_CODE = ' || echo "exit code $?"'
 FORKED_COMMAND = Path(__file__).with_name("forked_command.py")
 COPIED = ("Makefile", "pyproject.toml", "requirements.lock", "protocol", "module_agent",
           "plant_server", "deploy")  # fmt: skip
@@ -177,8 +178,11 @@ def check(steps: list[Block], out: list[str]) -> None:
 
 
 def check_session(block: Block, folder: Path) -> None:
+    """Run a `console` block. Its command must succeed, unless the block shows its exit code."""
     command, output = session(block)
-    program, *arguments = shlex.split(command.text)
+    line, shows_code, _ = command.text.partition(SHOW_CODE)
+    program, *arguments = shlex.split(line)
     child = decmesh(*arguments, cwd=folder, env=os.environ | WIDTH, timeout_s=LIMIT_S)
-    assert (program, child.returncode) == ("decmesh", 0), child.stderr
-    assert matches(output.text, child.stdout), child.stdout
+    assert (program, bool(child.returncode)) == ("decmesh", bool(shows_code)), child.stderr
+    printed = child.stdout + (f"exit code {child.returncode}" if shows_code else "")
+    assert matches(output.text, printed), printed
