@@ -7,7 +7,7 @@ from decmesh.evaluation.judged_run import JudgedRun, Numbers
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.gates import verdict_gate
-from decmesh.metrics.judging.judgement import Status, status_for
+from decmesh.metrics.judging.judgement import Reason, Status, status_for
 from decmesh.metrics.judging.kinds import Category, VerdictKind
 from decmesh.metrics.judging.leaderless_text import reported
 from decmesh.metrics.judging.limp_fall import Fall, fall_of
@@ -49,10 +49,12 @@ class Outcome(NamedTuple):
     leaderless: tuple[Leaderless, ...] = ()
     requirements: tuple[str, ...] = ()
     """All that the run was judged by, whether met or violated."""
+    reasons: tuple[Reason, ...] = ()
+    """All that count against a pass."""
 
     @classmethod
     def of(cls, run: JudgedRun, allow: Iterable[str], *, strict: bool) -> Self:
-        """Judge a run with the `outcome_values` as a test does."""
+        """Judge a run that has the `outcome_values`."""
         gate = verdict_gate(strict=strict, allow=allow)
         reasons, follow_up = run.counted(gate), run.follow_up
         measured = {text: each.value is not None for text, each in run.requirements.items()}
@@ -79,4 +81,5 @@ class Outcome(NamedTuple):
             fall=run.numbers["fall"],
             leaderless=reported(run.leaderless, gate.allowed),
             requirements=tuple(run.requirements),
+            reasons=tuple(reasons),
         )
