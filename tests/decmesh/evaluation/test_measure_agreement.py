@@ -105,11 +105,10 @@ def agreed_results(name, settings, texts):
     plain = load(name, settings)
     stated = with_requirements(plain, texts)
     run = simulated(stated)
-    results = RunAnalysis(run, follow_up=FollowUpPolicy.GATE).requirements
+    results = RunAnalysis(run, follow_up=FollowUpPolicy.TEST).requirements
     task = StudyTask(0, stated, further=True, options=StudyGate(strict=True))
     entry = json.loads(json.dumps(SCENARIO_RUNS.encode(run_task(task._replace(scenario=plain)))))
     for command, found in {
-        "strict run": RunAnalysis(run, follow_up=FollowUpPolicy.STRICT).requirements,
         "study": row_results(texts, run_task(task)),
         "resumed study": row_results(texts, SCENARIO_RUNS.decode(task, entry)),
         "test": OwnRun(stated, frozenset(), 0).evaluate().requirements.values(),

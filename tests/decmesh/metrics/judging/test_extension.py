@@ -45,7 +45,6 @@ def analysed(*settings, policy=FollowUpPolicy.TEST, allow=()):
     return RunAnalysis(simulated(load("paper", list(settings))), follow_up=policy, allow=allow)
 
 
-@pytest.mark.parametrize("policy", [FollowUpPolicy.TEST, FollowUpPolicy.STRICT])
 @pytest.mark.parametrize(
     "conditions",
     [
@@ -54,8 +53,8 @@ def analysed(*settings, policy=FollowUpPolicy.TEST, allow=()):
         "link.trace=[[0, 0, 0], [0.3, 0, 0.001], [0.6, 0, 0]]",
     ],
 )
-def test_a_growth_after_the_first_stage_fails(conditions, policy):
-    analysis = analysed(*UNSTABLE, conditions, policy=policy)
+def test_a_growth_after_the_first_stage_fails(conditions):
+    analysis = analysed(*UNSTABLE, conditions)
     assert analysis.status == "fail"
     assert analysis.follow_up.simulated_s > 20.0
     assert [problem.kind for problem in analysis.follow_up.problems] == ["growing-sway"]
@@ -67,8 +66,8 @@ def test_a_robot_that_never_moved_gets_a_note(ankle_deg, has_note):
     assert (analysis.status, bool(analysis.follow_up.notes)) == ("pass", has_note)
 
 
-def test_other_runs_simulate_nothing_more():
-    assert analysed(*UNSTABLE, policy=FollowUpPolicy.GATE).follow_up is None
+def test_a_run_that_is_followed_only_for_open_faults_simulates_nothing_more():
+    assert analysed(*UNSTABLE, policy=FollowUpPolicy.IF_OPEN).follow_up is None
 
 
 @pytest.mark.parametrize("kind", ["growing-sway", "late-fault"])
@@ -142,21 +141,17 @@ def test_an_error_in_the_added_time_leaves_the_verdict_with_a_note(tmp_path, mon
     )
 
 
-def test_a_strict_run_reports_its_follow_up_and_the_conditions_of_a_trace(tmp_path):
+def test_a_run_reports_the_conditions_of_a_trace_in_its_follow_up(tmp_path):
     trace = "link.trace=[[0, 0, 0.02], [1.5, 0, 1], [1.51, 0, 0], [5, 0, 0.01]]"
     options = [word for setting in (*SHORT, trace) for word in ("--set", setting)]
-    done = decmesh(
-        "run", "paper", "--twin", "--strict", "--allow", "failed-elections", *options, cwd=tmp_path
-    )
+    done = decmesh("run", "paper", "--twin", *options, cwd=tmp_path)
     assert done.returncode == 0
-    assert "followed up for " in " ".join(done.stdout.split())
     assert "keeps 0 ms delay and 2 % loss on ankle-knee, knee-hip" in " ".join(done.stderr.split())
 
 
-def test_a_strict_run_fails_and_its_recording_is_explained(tmp_path):
+def test_a_run_fails_and_its_recording_is_explained(tmp_path):
     options = [word for setting in UNSTABLE for word in ("--set", setting)]
-    assert decmesh("run", "paper", "--twin", "--no-mcap", *options, cwd=tmp_path).returncode == 0
-    done = decmesh("run", "paper", "--twin", "--strict", *options, "--out", "run", cwd=tmp_path)
-    assert done.returncode == 23
+    done = decmesh("run", "paper", "--twin", *options, "--out", "run", cwd=tmp_path)
+    assert done.returncode == 24
     explained = json.loads(decmesh("explain", "run", "--json", cwd=tmp_path).stdout)
     assert (explained["status"], explained["failure"]["kind"]) == ("fail", "growing-sway")

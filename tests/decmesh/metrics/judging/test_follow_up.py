@@ -29,7 +29,7 @@ def scenario(event, *settings, duration_s=3):
 
 
 def followed(run, **options):
-    return RunAnalysis(run, follow_up=FollowUpPolicy.BUILT_IN, **options)
+    return RunAnalysis(run, follow_up=FollowUpPolicy.TEST, **options)
 
 
 @pytest.mark.parametrize("duration_s", [0.005, 0.01, 0.5, 1.01, 2])
@@ -45,16 +45,17 @@ def test_a_late_plug_is_outside_the_digest():
 
 def test_only_the_lasting_one_of_two_late_outages_fails():
     timed = followed(simulated(scenario(f"{UNPLUG}, duration_s=0.02")))
-    assert (timed.status, timed.verdicts, timed.follow_up.simulated_s) == ("pass", [], 4.01)
-    lasting = followed(simulated(scenario(UNPLUG)), allow=["fall"])
+    assert (timed.status, timed.verdicts, timed.follow_up.simulated_s) == ("pass", [], 20)
+    lasting = followed(simulated(scenario(UNPLUG)), allow=["fall", "late-fault"])
     assert (lasting.status, lasting.fell, lasting.follow_up.fell) == ("fail", False, True)
     fall_s = RunAnalysis(simulated(scenario(UNPLUG, duration_s=9))).ended_s
     assert 3 + lasting.follow_up.simulated_s == pytest.approx(fall_s)
 
 
-def test_an_early_timed_fault_needs_no_follow_up():
+def test_an_early_timed_fault_is_not_open():
     run = simulated(scenario("at_s=0.5, do='loss', loss=0.01, duration_s=0.5", duration_s=5))
-    assert (followed(run).follow_up, RunAnalysis(run).status) == (None, "pass")
+    analysis = RunAnalysis(run, follow_up=FollowUpPolicy.IF_OPEN)
+    assert (analysis.follow_up, analysis.status) == (None, "pass")
 
 
 def test_an_allowed_kind_is_allowed_in_the_follow_up():
@@ -94,16 +95,15 @@ def test_a_script_s_fault_is_followed_and_stored(what, keys, status, tmp_path, m
     monkeypatch.delattr(analysis_module, "simulate_follow_up")
     opened = followed(read_recording(tmp_path / "run"))
     assert opened.status == result.status == status
-    assert opened.follow_up.fell or opened.follow_up.simulated_s == 4.01
+    assert opened.follow_up.fell or opened.follow_up.simulated_s == 20
     monkeypatch.undo()
     saved = saved_scenario(tmp_path / "run").simulable
     assert followed(simulated(saved)).follow_up == opened.follow_up
 
 
-def test_custom_code_is_followed_only_for_a_gate():
+def test_custom_code_is_followed_in_a_copy():
     run = simulated(scenario(UNPLUG, "election.rule=hysteresis:Hysteresis"))
-    assert (followed(run).follow_up, followed(run).status) == (None, "inconclusive")
-    assert RunAnalysis(run, follow_up=FollowUpPolicy.GATE).follow_up.fell
+    assert RunAnalysis(run, follow_up=FollowUpPolicy.IN_COPY).follow_up.fell
 
 
 def test_isolated_code_can_neither_print_exit_nor_hang(capfd, monkeypatch):
@@ -131,7 +131,8 @@ def test_the_python_loop_streams_the_same_run(monkeypatch):
     ],
 )
 def test_a_change_that_stays_is_followed_like_a_permanent_fault(event, is_followed):
-    analysis = followed(simulated(scenario(f"at_s=0.5, {event}", duration_s=6)))
+    run = simulated(scenario(f"at_s=0.5, {event}", duration_s=6))
+    analysis = RunAnalysis(run, follow_up=FollowUpPolicy.IF_OPEN)
     assert (analysis.follow_up and analysis.follow_up.simulated_s) == (20 if is_followed else None)
 
 

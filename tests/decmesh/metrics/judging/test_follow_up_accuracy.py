@@ -75,7 +75,7 @@ def test_the_verdict_agrees_with_a_longer_run(robot, kinds, plans, longer_s, tmp
         settings = [f"event={inline(events)}", *BRAKED * (number % 2)]
         own = RunAnalysis(
             run(source, settings, duration_s),
-            follow_up=FollowUpPolicy.BUILT_IN,
+            follow_up=FollowUpPolicy.TEST,
             strict=True,
             allow=RESTATING,
         )

@@ -5,7 +5,7 @@ import copy
 import pytest
 
 from decmesh.metrics.judging.caveats import with_caveats
-from decmesh.metrics.judging.gates import binding_follow_up, verdict_gate
+from decmesh.metrics.judging.gates import exit_code_for, verdict_gate
 from decmesh.metrics.judging.judgement import Reason, errors_before_falls, judge
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirement_result import RequirementResult
@@ -72,7 +72,20 @@ def test_a_failed_controller_is_named_before_the_fall_that_it_causes():
     assert errors_before_falls(reasons) == reasons[::-1]
 
 
-def test_a_fatal_follow_up_fails_a_test_although_late_faults_are_allowed():
-    judgement = judge("complete", [Reason(Category.LATER_FAILURE, "it fell", "late-fault")])
-    gate = verdict_gate(allow=["late-fault"])
-    assert (judgement.status(gate), judgement.status(binding_follow_up(gate))) == ("pass", "fail")
+@pytest.mark.parametrize(
+    ("category", "kind", "codes"),
+    [
+        (Category.CONSEQUENCE, "failed-elections", (0, 23)),
+        (Category.EXCEEDED_LIMIT, "chatter", (24, 23)),
+        (Category.LATER_FAILURE, "late-fault", (24, 23)),
+        (Category.UNTESTED, "lost-event", (25, 23)),
+        (Category.UNDECIDED, None, (25, 25)),
+        (Category.HOST_LIMIT, None, (25, 25)),
+        (Category.VIOLATION, None, (24, 24)),
+        (Category.UNCONFIRMED, None, (24, 24)),
+    ],
+)
+def test_the_exit_code_without_and_with_strict(category, kind, codes):
+    judgement = judge("complete", [Reason(category, "", kind)])
+    for strict, code in zip((False, True), codes, strict=True):
+        assert exit_code_for(judgement.counted(verdict_gate(strict=strict)), strict=strict) == code

@@ -37,5 +37,5 @@ def test_a_long_wait_that_begins_after_the_run_violates_its_limit():
     cut = "event=[{at_s=0.35, do='cut', link='knee-hip', one_way=true}]"
     settings = ["election.protocol=quorum", "require=['leader_max_ms <= 500']", cut]
     run = simulated(load("paper", [*settings, "run.duration_s=0.5", "board.knee.reference_deg=5"]))
-    analysis = RunAnalysis(run, follow_up=FollowUpPolicy.BUILT_IN)
+    analysis = RunAnalysis(run, follow_up=FollowUpPolicy.TEST)
     assert (analysis.failed_elections, analysis.requirements[0].met) == (0, False)

@@ -88,7 +88,7 @@ def test_a_run_without_warnings_would_have_none_if_it_were_longer():
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("_in_empty_folder")
-@pytest.mark.parametrize("policy", [FollowUpPolicy.BUILT_IN, FollowUpPolicy.GATE])
+@pytest.mark.parametrize("policy", [FollowUpPolicy.NEVER, FollowUpPolicy.TEST])
 @pytest.mark.parametrize(("at_s", "end"), [(0.3, ", duration_s=0.1"), (0.3, ""), (0.95, "")])
 def test_a_host_without_the_code_gets_a_remedy_that_works(at_s, end, policy, tmp_path):
     def judged_without_code(duration_s):

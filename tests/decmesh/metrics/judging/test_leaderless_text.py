@@ -37,7 +37,7 @@ def checked(folder, text):
 
 def verdict_of(name, keys):
     run = simulated(decmesh.Robot(decmesh.Scenario(name, keys)).scenario)
-    return outcome_view(RunAnalysis(run, follow_up=FollowUpPolicy.BUILT_IN)).verdict
+    return outcome_view(RunAnalysis(run, follow_up=FollowUpPolicy.TEST)).verdict
 
 
 @pytest.mark.quick_cases(0)

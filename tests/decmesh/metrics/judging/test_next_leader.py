@@ -26,7 +26,7 @@ def test_the_first_correct_decision_after_the_end_decides(cut_s, value_ms):
     scenario = cut_at_end(cut_s)
     run = simulated(scenario)
     assert RunAnalysis(run).requirements[0].infinite
-    (result,) = RunAnalysis(run, follow_up=FollowUpPolicy.GATE).requirements
+    (result,) = RunAnalysis(run, follow_up=FollowUpPolicy.TEST).requirements
     assert (result.value, result.met) == (value_ms, value_ms <= 250)
     problems = problems_of(Trial(scenario, Plan()).evaluate())
     violations = [each.message for each in problems if each.kind is None]

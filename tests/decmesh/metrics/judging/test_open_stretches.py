@@ -20,7 +20,7 @@ from tests.decmesh.metrics.network import stateful_rules
 
 GAP, OVERLAP = "leaderless_ms <= 60000", "overlap_ms <= 60000"
 QUORUM = "body.modules=5", "election.protocol=quorum", "link.loss=0.2", "run.tick_ms=2"
-WITH_AND_WITHOUT = FollowUpPolicy.BUILT_IN, FollowUpPolicy.NEVER
+WITH_AND_WITHOUT = FollowUpPolicy.TEST, FollowUpPolicy.NEVER
 slow = pytest.mark.slow
 
 
@@ -71,7 +71,7 @@ def test_a_permanent_overlap_confirms_no_limit(policy):
 @slow
 def test_a_longer_run_decides_a_cut_that_outlasts_the_follow_up():
     short, long = (chain(cut(0.55, 22), duration_s=end_s) for end_s in (1, 4))
-    statuses = [result_of(run, FollowUpPolicy.BUILT_IN).status for run in (short, long)]
+    statuses = [result_of(run, FollowUpPolicy.TEST).status for run in (short, long)]
     assert statuses == ["inconclusive", "pass"]
 
 
@@ -107,14 +107,14 @@ def test_a_timed_fault_excuses_only_a_gap_that_it_may_explain(events, status):
 def test_a_fall_does_not_end_a_gap(duration_s):
     unplug = "event=[{at_s=0.55, do='unplug', joint='knee'}]"
     settings = ["election.protocol=quorum", f"run.duration_s={duration_s}", unplug]
-    analysis = RunAnalysis(simulated(load("paper", settings)), follow_up=FollowUpPolicy.BUILT_IN)
+    analysis = RunAnalysis(simulated(load("paper", settings)), follow_up=FollowUpPolicy.TEST)
     assert analysis.trajectory.ending == "fell" or analysis.follow_up.fell
     assert analysis.requirement_results([GAP])[0].fails_gate
 
 
 @slow
 def test_a_follow_up_of_an_earlier_release_is_judged_by_its_final_stretch():
-    analysis = RunAnalysis(chain(cut(0.55), duration_s=1), follow_up=FollowUpPolicy.BUILT_IN)
+    analysis = RunAnalysis(chain(cut(0.55), duration_s=1), follow_up=FollowUpPolicy.TEST)
     fields = to_builtins(structs.replace(analysis.follow_up, open_measures=UNSET))
     stored = stored_judging({"judging": {"follow_up": fields}}).follow_up
     assert open_measures(analysis, stored, []) == ["leaderless_ms"]

@@ -150,6 +150,6 @@ def test_an_error_of_the_first_repeat_hides_no_later_fall(events, expected, monk
     monkeypatch.setattr(follow_up_run, "failures_without_faults", fail)
     monkeypatch.setattr(follow_up_run, "_starts_afresh", lambda _scenario: True)
     run = simulated(load("wireless", ["run.duration_s=0.3", "link.loss=0.6", *events]))
-    analysis = RunAnalysis(run, follow_up=FollowUpPolicy.GATE)
+    analysis = RunAnalysis(run, follow_up=FollowUpPolicy.TEST)
     assert analysis.follow_up_plan().repeats_elections
     assert (analysis.status, analysis.follow_up.fell) == (expected, bool(events))

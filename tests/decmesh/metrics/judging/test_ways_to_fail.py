@@ -13,32 +13,30 @@ BRAKED = "unattended.how=braked"
 ALMOST_UPRIGHT = "board.*.initial_deg=0", "board.ankle.initial_deg=-0.02"
 
 
-def judged(*settings, policy=FollowUpPolicy.TEST):
+def judged(*settings):
     scenario = load("paper", ["run.tick_ms=5", "run.duration_s=1", *settings])
-    return RunAnalysis(simulated(scenario), follow_up=policy)
+    return RunAnalysis(simulated(scenario), follow_up=FollowUpPolicy.TEST)
 
 
 def later_kinds(analysis):
     return [problem.kind for problem in analysis.follow_up.problems]
 
 
-@pytest.mark.parametrize("policy", [FollowUpPolicy.BUILT_IN, FollowUpPolicy.TEST])
 @pytest.mark.parametrize(
     ("duration_s", "status", "kinds"), [(0.01, "pass", []), (10, "fail", ["fall"])]
 )
-def test_a_fall_after_the_run(duration_s, status, kinds, policy):
+def test_a_fall_after_the_run(duration_s, status, kinds):
     unplug = f'event=[{{at_s=0.98, do="unplug", joint="knee", duration_s={duration_s}}}]'
-    analysis = judged(*ALMOST_UPRIGHT, unplug, policy=policy)
+    analysis = judged(*ALMOST_UPRIGHT, unplug)
     assert not analysis.fell
     assert (analysis.status, later_kinds(analysis)) == (status, kinds)
 
 
-@pytest.mark.parametrize("policy", [FollowUpPolicy.STRICT, FollowUpPolicy.TEST])
 @pytest.mark.parametrize(
     ("ki_per_s", "status", "kinds"), [(0.5, "pass", []), (2.5, "fail", ["growing-sway"])]
 )
-def test_a_sway_that_grows_after_the_first_stage(ki_per_s, status, kinds, policy):
-    analysis = judged(*ALMOST_UPRIGHT, f"board.ankle.servo.ki_per_s={ki_per_s}", policy=policy)
+def test_a_sway_that_grows_after_the_first_stage(ki_per_s, status, kinds):
+    analysis = judged(*ALMOST_UPRIGHT, f"board.ankle.servo.ki_per_s={ki_per_s}")
     assert (analysis.status, later_kinds(analysis)) == (status, kinds)
     assert (analysis.follow_up.simulated_s > 20) == (status == "fail")
 
@@ -57,7 +55,7 @@ def test_too_few_rounds_under_loss(rounds, status):
 )
 def test_a_broken_rule_that_a_lasting_delay_excuses(rule, status, kinds):
     election = f"election.rule={stateful_rules.__name__}:{rule}", "election.rounds=4"
-    analysis = judged(*election, "link.delay_ms=5", policy=FollowUpPolicy.GATE)
+    analysis = judged(*election, "link.delay_ms=5")
     assert (analysis.status, later_kinds(analysis)) == (status, kinds)
 
 

@@ -26,7 +26,7 @@ def off_reference(trajectory):
 
 def failure(trajectory):
     """Return the reasons for which a run fails. It must not pass without a follow-up either."""
-    analysis = RunAnalysis(trajectory, follow_up=FollowUpPolicy.BUILT_IN)
+    analysis = RunAnalysis(trajectory, follow_up=FollowUpPolicy.TEST)
     assert analysis.status == "fail"
     assert RunAnalysis(trajectory).status != "pass"
     return " ".join(reason.message for reason in analysis.judgement.counted(analysis.gate))
@@ -62,7 +62,7 @@ def test_a_configured_limit_counts_like_a_weak_motor():
 def test_a_limp_joint_falls_only_if_its_fault_lasts(action):
     event = f"{{at_s=3.7, joint='hip', {action}"
     assert "the body fell" in failure(run(f"{event}}}", 4))
-    timed = RunAnalysis(run(f"{event}, duration_s=0.305}}", 4), follow_up=FollowUpPolicy.BUILT_IN)
+    timed = RunAnalysis(run(f"{event}, duration_s=0.305}}", 4), follow_up=FollowUpPolicy.TEST)
     assert not timed.follow_up.fell
 
 
