@@ -23,14 +23,18 @@ def body(tmp_path_factory):
 
 @pytest.mark.parametrize("duration_s", [2, 8.5, 10, 15])
 def test_fading_turns_pass_after_any_duration(body, duration_s):
-    analysis = RunAnalysis(run(body, *TURNS, f"run.duration_s={duration_s}"), follow_up=FollowUpPolicy.TEST)
+    analysis = RunAnalysis(
+        run(body, *TURNS, f"run.duration_s={duration_s}"), follow_up=FollowUpPolicy.TEST
+    )
     assert bool(analysis.oscillations.joints) == (duration_s in (8.5, 10))
     assert (analysis.status, analysis.measure("chatter_nm")) == ("pass", 0.0)
 
 
 @pytest.mark.parametrize("duration_s", [6, 12, 30])
 def test_backpack_fails_after_any_duration(duration_s):
-    analysis = RunAnalysis(run("backpack", f"run.duration_s={duration_s}"), follow_up=FollowUpPolicy.TEST)
+    analysis = RunAnalysis(
+        run("backpack", f"run.duration_s={duration_s}"), follow_up=FollowUpPolicy.TEST
+    )
     assert analysis.status == "fail"
     assert "chatters" in analysis.judgement.reasons[0].message
     assert analysis.follow_up.simulated_s == durations.FOLLOW_UP_S
