@@ -248,7 +248,7 @@ def _claim_trials(name: str, count: str, *settings: str) -> dict[str, float]:
 
     plan_runner = runner.PlanRunner(subject, SimpleNamespace(run=run, complete=True), (), int)
     times = subject.start_times(plan_runner.run_fault_free().motion)
-    plan_runner.late_fall()  # A test makes its fault-free runs only once, so they are not timed.
+    plan_runner.late_failure()  # A test makes its fault-free runs only once, so they are not timed.
     targets = faults.outage_targets(subject.scenario)
     further = faults.further_targets(subject.scenario, subject.longest_ticks)
     targets += [target for target in further if target.kind == "motor-off"]

@@ -51,8 +51,9 @@ def tune(
     Tunes each board's K_d (damping), g_servo (gain) and gravity_weight
     (gravity). The best result is written to a new file that extends the
     scenario; no existing file is changed. The exit code is 3 if the robot does
-    not stand even with the best gains. Gains that also work with ideal and with
-    typical sensors and motors are preferred, and both verdicts are reported.
+    not stand even with the best gains, and 25 if the simulation cannot decide
+    that. Gains that also work with ideal and with typical sensors and motors
+    are preferred, and both verdicts are reported.
 
     With two legs, body.sideways_gain and body.sideways_kd_s are changed too if
     the robot is not stable sideways.
@@ -77,14 +78,14 @@ def tune(
     result = call_here(lambda: tuning.tune_with_progress(source, kinds, attaches), loaded)
     text = scenario_text(result.tree, source.path, file.parent)
     tuning.write_new(file, f"{tuning.tuning_comment(result)}\n{text}")
+    verdicts = tuning.tuned_verdicts(result)
     if as_json:
         facts = {"scenario": file, "tuning": tuning.tuning_facts(result)}
-        print_json(facts | tuning.tuned_verdicts(result).facts())
+        print_json(facts | verdicts.facts())
     else:
         tuning.print_tuning(result)
-        tuning.print_written(file, tuning.tuned_verdicts(result), was_tuned=True)
-    if result.standing.fails_gate:
-        raise typer.Exit(ExitCode.FELL)
+        tuning.print_written(file, verdicts, was_tuned=True)
+    raise typer.Exit(verdicts.exit_code)
 
 
 def _parse_gain_kinds(text: str) -> "list[Kind]":

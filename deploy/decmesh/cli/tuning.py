@@ -28,6 +28,7 @@ from decmesh.tuning.gains import KINDS, Kind
 from decmesh.tuning.parts_verdicts import PartsVerdict, verify_parts
 from decmesh.tuning.standing import StandingVerdict, Verification
 from decmesh.tuning.tune import Progress, TuningResult, tune_gains
+from protocol.process.exit_codes import ExitCode
 from protocol.process.shell import quote_path
 from protocol.process.streams import one_line
 from protocol.robot.biped import SIDES
@@ -56,9 +57,17 @@ class Verdicts(NamedTuple):
         """The checks that fail with either set of parts."""
         return [warning for verdict in self.parts.values() for warning in verdict.warnings]
 
+    @property
+    def exit_code(self) -> ExitCode:
+        """The exit code for the verdict on the scenario as it is written."""
+        if self.written.status == "inconclusive":
+            return ExitCode.INCONCLUSIVE
+        return ExitCode.OK if self.written.stands else ExitCode.FELL
+
     def facts(self) -> dict[str, Any]:
         """Return the verdicts for `--json`."""
-        return {**self.written._asdict(), "parts": self.parts, "warnings": self.warnings}
+        facts = {**self.written._asdict(), "fails_gate": self.exit_code != ExitCode.OK}
+        return facts | {"parts": self.parts, "warnings": self.warnings}
 
 
 def require_new(file: Path) -> None:

@@ -220,5 +220,5 @@ def _verify(
             break
     return max(
         verdicts.items(),
-        key=lambda entry: (entry[1].stands, not entry[1].fails_gate, entry[1].simulated_s),
+        key=lambda entry: (entry[1].stands, entry[1].status != "fail", entry[1].simulated_s),
     )

@@ -216,7 +216,7 @@ def test_scenarios_are_listed_with_their_descriptions() -> None:
 def test_check_reports_an_unstable_scenario_as_valid_but_not_stable() -> None:
     arguments = ("check", "paper", "--set", "board.2.servo.kd_nm_s_rad=150")
     checked = decmesh(*arguments)
-    assert checked.returncode == 0
+    assert checked.returncode == 24
     assert checked.stdout.startswith("paper: not stable; boards ankle, knee, hip; ")
     assert "loop not stable: hip oscillates at 28 Hz" in checked.stdout
     output = json.loads(decmesh(*arguments, "--json").stdout)

@@ -106,3 +106,29 @@ def test_a_claim_exits_with_0_only_if_it_is_confirmed(tmp_path: Path) -> None:
         done = decmesh(*command, *options, cwd=tmp_path)
         assert done.returncode == code, done.stdout + done.stderr
         assert ET.parse(tmp_path / "j.xml").getroot().get("failures") == failures  # noqa: S314
+
+
+@pytest.mark.processes
+@pytest.mark.parametrize(
+    ("settings", "code", "sentence"),
+    [
+        (
+            ["board.*.initial_deg=0", "run.duration_s=1"],
+            ExitCode.INCONCLUSIVE,
+            "The test is inconclusive",
+        ),
+        (
+            ["board.*.servo.gravity_weight=0.3", "election.period_s=0.02"],
+            ExitCode.VIOLATED,
+            "the robot fails after the end",
+        ),
+    ],
+)
+def test_a_test_without_evidence_or_of_a_falling_robot_fails(settings, code, sentence, tmp_path):
+    junit = tmp_path / "junit.xml"
+    done = decmesh(
+        *("stress", "paper", *(f"--set={each}" for each in settings), "--rows", "unplug knee"),
+        *("--runs", "4", "--workers", "1", "--out", tmp_path / "out", "--junit", junit),
+    )
+    assert (done.returncode, sentence in done.stdout) == (code, True), done.stdout + done.stderr
+    assert "<failure" in junit.read_text("utf-8")

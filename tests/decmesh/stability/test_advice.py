@@ -12,6 +12,7 @@ from decmesh.scenario.load import load
 from decmesh.stability.switched import switched_stability
 from tests.decmesh.stability.advised import stability_with_advice
 from tests.decmesh.stability.bodies import chain
+from tests.decmesh.stability.headline import expected_code
 from tests.decmesh.stability.random_bodies import long_run
 
 pytestmark = pytest.mark.slow
@@ -29,7 +30,7 @@ def advice(source, settings):
 def check(settings, *flags):
     options = [argument for setting in settings for argument in ("--set", setting)]
     result = CliRunner().invoke(app, ["check", "paper", *options, *flags])
-    assert result.exit_code == 0
+    assert result.exit_code == expected_code(result.stdout)
     return result.stdout
 
 
@@ -76,7 +77,7 @@ def test_json_and_python_have_both_verdicts():
     assert list(result.advice) == loop["advice"]
 
 
-def test_link_delay_is_a_warning_with_the_rounds_that_work():
+def test_link_delay_fails_with_the_rounds_that_work():
     assert check(["link.delay_ms=2"]).startswith("paper: elections fail;")
     (warning,) = json.loads(check(["link.delay_ms=2"], "--json"))["warnings"]
     assert "election.rounds=6" in warning

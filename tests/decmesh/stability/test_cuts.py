@@ -18,6 +18,7 @@ from decmesh.stability.stability import Stability, stability
 from decmesh.stability.stability_text import cut_lines, module_lines
 from protocol.robot.occupancy import fixed_robot, scheduled_modules
 from tests.decmesh.stability.bodies import chain
+from tests.decmesh.stability.headline import expected_code
 
 OPERATIONAL = "failsafe.mode=fail-operational"
 ANKLE_KD, KNEE_KD = "board.0.servo.kd_nm_s_rad", "board.knee.servo.kd_nm_s_rad"
@@ -41,7 +42,7 @@ def verdicts(scenario):
 
 def check(*arguments):
     result = CliRunner().invoke(app, ["check", *arguments])
-    assert result.exit_code == 0, result.output
+    assert result.exit_code == expected_code(result.stdout), result.output
     return result.stdout
 
 

@@ -91,9 +91,9 @@ def test_only_fail_operational_mode_gets_the_warning():
 
 
 @pytest.mark.slow
-def test_check_names_the_board_and_succeeds():
+def test_check_names_the_board():
     result = decmesh("check", "chain", "--set=body.modules=6", "--set=link.delay_ms=24", "--json")
     report = json.loads(result.stdout)
-    assert result.returncode == 0
+    assert (result.returncode, "elections fail" in report["failures"]) == (24, True)
     assert any("isolates the boards above j5" in line for line in report["warnings"])
     assert report["loop"]["agreement"]["may_isolate"]

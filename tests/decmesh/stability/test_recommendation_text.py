@@ -10,6 +10,7 @@ from decmesh.stability.advice_text import RECOMMENDED_NOTE
 from decmesh.stability.recommendation_text import NO_ROUNDS, RESOLVED
 from decmesh.stability.redundancy_text import SPARE_LOSS_NOTE
 from tests.commands import decmesh
+from tests.decmesh.stability.headline import expected_code
 
 pytestmark = pytest.mark.slow
 
@@ -21,7 +22,7 @@ BURSTS = "paper link.burst_start=0.005 link.burst_end=0.05"
 def check(words, *options):
     name, *settings = words.split()
     done = decmesh("check", name, *(f"--set={each}" for each in settings), *options)
-    assert done.returncode == 0, done.stderr
+    assert done.returncode == expected_code(done.stdout), done.stderr
     return [line for line in done.stdout.splitlines() if not line.startswith("importing")]
 
 
@@ -38,9 +39,7 @@ def test_the_recommendation_comes_first_and_other_rounds_name_their_purpose():
     assert cost == (
         "  cost: 8 ms per decision, and up to about 0.1 % of the time with several leaders"
     )
-    assert warning.endswith(
-        "4 rounds are needed without loss; the recommendation above covers this"
-    )
+    assert warning.endswith("4 rounds suffice without loss; the recommendation above covers this")
     assert [line for line in others if "election.rounds=" in line] == others[-2:-1]
     assert others[-1] == SPARE_LOSS_NOTE
 
@@ -49,12 +48,27 @@ def test_a_warning_in_json_keeps_its_own_fix():
     assert report(f"{LOSSY} link.delay_ms=1")["warnings"][0].endswith("--set election.rounds=4")
 
 
+@pytest.mark.parametrize("rounds", [6, 12])
+def test_sufficient_rounds_are_kept(rounds):
+    answer = check(f"{LOSSY} election.rounds={rounds}")[1]
+    assert answer.startswith(f"recommended: {rounds} rounds")
+    assert answer.endswith("; the current settings suffice")
+
+
 @pytest.mark.parametrize(
-    ("rounds", "ending"),
-    [(6, "; the current settings suffice"), (9, "9 suffice too); use --set election.rounds=6")],
+    ("words", "kept"),
+    [
+        ("board.knee.servo.kd_nm_s_rad=60", "election.rounds=12"),
+        ("election.protocol=event-triggered", "election.rounds=12"),
+        (
+            "election.protocol=event-triggered election.params.repeats=9",
+            "election.params.repeats=9",
+        ),
+    ],
 )
-def test_sufficient_rounds_are_named(rounds, ending):
-    assert check(f"{LOSSY} election.rounds={rounds}")[1].endswith(ending)
+def test_no_advice_removes_a_reserve(words, kept):
+    loop = report(f"paper link.loss=0.001 election.rounds=12 {words}")["loop"]
+    assert kept in loop["agreement"]["recommended"]["overrides"]
 
 
 def test_lossless_links_get_no_answer():

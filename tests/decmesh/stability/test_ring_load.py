@@ -19,4 +19,5 @@ def test_an_overload_is_reported_if_a_run_drops_frames(setting, drops):
     assert bool(RunMetrics(recordings.run(REAL, *settings)).bus.dropped) == drops
     checked = decmesh("check", REAL, *(f"--set={each}" for each in settings))
     assert ("overloaded" if drops else "near its limit") in checked.stdout.splitlines()[0]
+    assert checked.returncode == (24 if drops else 0)
     assert drops or "faster bus" not in checked.stdout + checked.stderr

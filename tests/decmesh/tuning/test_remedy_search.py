@@ -132,10 +132,10 @@ def test_a_healthy_robot_with_punctual_links_gets_no_trial(monkeypatch):
 
 
 @pytest.mark.slow
-def test_a_warning_has_no_partial_fix_and_the_exit_code_stays():
+def test_a_warning_has_no_partial_fix():
     done = commands.decmesh("check", "paper", "--set", "bus.kind=can", "--json")
     report = json.loads(done.stdout)
-    assert (done.returncode, report["loop"]["unconfirmed"]) == (0, None)
+    assert (done.returncode, report["loop"]["unconfirmed"]) == (24, None)
     assert (
         re.findall(r"--set (\S+)", " ".join(report["warnings"])) == report["loop"]["advice"] != []
     )

@@ -2,6 +2,7 @@
 
 import pytest
 
+from decmesh.cli.tuning import Verdicts
 from decmesh.scenario.load import load
 from decmesh.tuning.standing import Verification
 from tests.decmesh.studies.study.test_row_judgement import (
@@ -15,16 +16,16 @@ from tests.decmesh.studies.study.test_row_judgement import (
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("settings", "min_s", "status", "fails_gate"),
+    ("settings", "min_s", "status", "code"),
     [
-        ((LATE_OUTAGE,), 8, "pass", False),
-        ((IGNORED_PLUG,), 0, "pass", False),
-        ((LATE_UNPLUG,), 8, "fail", True),
-        ((LATE_UNPLUG,), 0, "fail", False),
-        (DEAD_AT_REST, 0, "inconclusive", False),
+        ((LATE_OUTAGE,), 8, "pass", 0),
+        ((IGNORED_PLUG,), 0, "pass", 0),
+        ((LATE_UNPLUG,), 8, "fail", 3),
+        ((LATE_UNPLUG,), 0, "fail", 3),
+        (DEAD_AT_REST, 0, "inconclusive", 25),
     ],
 )
-def test_only_a_robot_that_passes_stands(settings, min_s, status, fails_gate):
+def test_only_a_robot_that_passes_stands(settings, min_s, status, code):
     verdict = Verification(min_s=min_s).standing(load("paper", [SHORT, *settings]))
-    assert (verdict.status, verdict.fails_gate) == (status, fails_gate)
+    assert (verdict.status, Verdicts(verdict, {}).exit_code) == (status, code)
     assert verdict.stands == (status == "pass") == (not verdict.problems)
