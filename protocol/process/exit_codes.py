@@ -10,7 +10,9 @@ class ExitCode(IntEnum):
     """Exit codes of the plant, a board and `decmesh`. For enrolment rejections, see `refused`."""
 
     OK = 0
-    """Success. For a run: all ticks ran, and no board died or failed."""
+    """Success. For a command with a verdict: PASS.
+
+    A command that only measures gives 0 if it has measured, even if the robot fell."""
     FAILED = 1
     """Internal error, with a traceback. For `decmesh replay` and `save`: a value differs."""
     BAD_INPUT = 2
@@ -43,17 +45,18 @@ class ExitCode(IntEnum):
     PARTLY_PROVED = 22
     """For `decmesh replay`: no difference was found, but part of the run could not be replayed."""
     WARNED = 23
-    """With `--strict`: no other code applies, but a run has a warning or a run of a study failed.
+    """With `--strict`: a run has a warning, or a run of a study failed.
 
-    `summary.json` lists the warnings in `verdicts`."""
+    A requirement takes precedence with 24. `summary.json` lists the warnings in `verdicts`."""
     VIOLATED = 24
-    """A requirement is violated or unconfirmed, and no other code but 23 applies.
+    """The verdict is FAIL and no other code applies, or a requirement is unconfirmed.
 
-    `summary.json` lists the values and limits in `requirements`. For `decmesh test`: FAIL."""
+    For `decmesh check`: the robot is unstable, its bus is overloaded, or its elections must fail.
+    For `decmesh stress`: a claim is refuted, or the robot falls without faults."""
     INCONCLUSIVE = 25
-    """For `decmesh test`: no check failed, but one lacks evidence or did not finish in time.
+    """The verdict is INCONCLUSIVE: nothing failed, but the evidence does not suffice for a pass.
 
-    For `decmesh stress --time T`: the test is unfinished."""
+    For `decmesh stress`: nothing was tested, or `--time` ended the test early."""
     STOPPED = 130
     """Interrupted by Ctrl-C, SIGTERM, a closed terminal or the exit of the parent process."""
 
