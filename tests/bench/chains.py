@@ -39,6 +39,6 @@ def _recorded_chain(checkout: Checkout, boards: int, ticks: int) -> Figures:
     command = checkout.python, "-c", PRINT_CHAIN.format(boards=boards)
     with (checkout.folder / "chain.toml").open("w") as file:
         subprocess.run(command, stdout=file, cwd=checkout.folder, check=True)
-    checkout.timed(f"run chain.toml --duration {ticks}ms")
+    checkout.timed_ticks(f"run chain.toml --duration {ticks}ms")
     summary = json.loads((checkout.folder / "run" / "summary.json").read_bytes())
     return {"ticks_per_s": summary["ticks_per_s"]}

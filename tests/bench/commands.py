@@ -9,7 +9,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from urllib.parse import urljoin
@@ -52,6 +52,15 @@ BASELINE_S_MAX = 100
 """A baseline may keep its whole recording in memory, so it skips longer runs."""
 POLL_S = 0.05
 PLAYBACK_VIEWS = 100
+NO_FOLLOW_UP = "--no-follow-up"
+
+
+@cache
+def only_own_ticks(python: Path) -> tuple[str, ...]:
+    """Return the options of `run` that omit the follow-up. A baseline may have none."""
+    command = python, "-m", "decmesh", "run", "--help"
+    usage = subprocess.check_output(command, cwd=python.parent, env={"COLUMNS": "200"}, text=True)
+    return (NO_FOLLOW_UP,) if NO_FOLLOW_UP in usage else ()
 
 
 class Checkout:
@@ -72,6 +81,10 @@ class Checkout:
             self._wait(process, exit_code)
             elapsed_s = time.perf_counter() - began
         return {"seconds": elapsed_s, "cpu_s": children_cpu_s() - began_cpu_s}
+
+    def timed_ticks(self, command: str) -> Figures:
+        """Measure a `run` without its follow-up, which would add ticks."""
+        return self.timed(" ".join((command, *only_own_ticks(self.python))))
 
     def peak(self, command: str, duration_s: int) -> Figures:
         """Measure the peak resident memory of a command's largest process."""

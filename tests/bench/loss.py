@@ -66,7 +66,7 @@ def run(kind: str, percent: int, duration_s: float) -> Figures:
         "realtime.rate_hz": 100,
         "link.0.loss": percent / 100 if kind == MODELLED else 0,
     }
-    argv = [f"--set={key}={value}" for key, value in settings.items()]
+    argv = [f"--set={key}={value}" for key, value in settings.items()] + ["--no-follow-up"]
     argv += [] if kind == MODELLED else [f"--cable-loss=boards={percent}%"]
     with TemporaryDirectory(prefix="decmesh-bench-") as folder:
         command = ["run", "lossy", "--realtime", "--namespaces", "--json", "--out", f"{folder}/run"]

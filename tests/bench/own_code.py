@@ -103,7 +103,8 @@ def checked(expected: dict[str, float], name: str, measure: Callable[[], Figures
 
 def _command(checkout: Checkout, workload: Workload) -> Figures:
     _prepare(checkout)
-    cpu_s = checkout.timed(workload.command)["cpu_s"]
+    timed = checkout.timed_ticks if workload.command.startswith("run") else checkout.timed
+    cpu_s = timed(workload.command)["cpu_s"]
     return {"cpu_s": cpu_s, "outcomes_crc": workload.checksum(checkout.folder)}
 
 
@@ -117,4 +118,4 @@ def _prepare(checkout: Checkout) -> None:
     if not (ring := checkout.folder / "ring.toml").exists():
         ring.write_text(RING)
         write_template(SERVO, (checkout.folder / TEMPLATE).parent)
-        checkout.timed(f"run {TEMPLATE} --twin --set run.duration_s=0.01")
+        checkout.timed_ticks(f"run {TEMPLATE} --twin --set run.duration_s=0.01")

@@ -64,7 +64,7 @@ def _measured(measure: Callable[[FinishedRun], float], seconds: float, *, twin: 
 def _run(folder: Path, seconds: float, *, twin: bool) -> FinishedRun:
     out, stamp = folder / "run", folder / "last_tick"
     argv = ["run", SCENARIO, "--set", f"run.duration_s={seconds}", "--out", str(out), "--json"]
-    command = [sys.executable, "-m", "tests.bench.reading", str(stamp), *argv]
+    command = [sys.executable, "-m", "tests.bench.reading", str(stamp), *argv, "--no-follow-up"]
     subprocess.run([*command, *["--twin"] * twin], check=True, stdout=subprocess.DEVNULL)
     ended_ns = time.monotonic_ns()
     # A plant records when it closed each tick. An in-process run does not, so use its exit.

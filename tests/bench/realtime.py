@@ -17,6 +17,7 @@ from decmesh.scenario.load import load
 from plant_server.session.record import COMPLETE
 from tests.bench import paced_job
 from tests.bench.children import ChildFailedError, Children, UnavailableError
+from tests.bench.commands import only_own_ticks
 from tests.bench.in_checkout import ROOT
 from tests.bench.paced_cpu import busy_cores, sample_until_exit
 from tests.bench.registry import BASELINE, Contender, Figures, Group, Ratio, Settings
@@ -121,7 +122,7 @@ def _sampled_run(
     if not python.exists():
         raise UnavailableError(f"{python} does not exist; install the baseline in its .venv")
     argv = ["env", f"--chdir={checkout or ROOT}", str(python), "-m", "decmesh"]
-    argv += ["run", "paper", "--realtime", "--out", str(out.absolute())]
+    argv += ["run", "paper", "--realtime", "--out", str(out.absolute()), *only_own_ticks(python)]
     for setting in (f"realtime.rate_hz={hertz}", *settings):
         argv += ["--set", setting]
     with TemporaryDirectory(prefix="decmesh-bench-") as name, Children(Path(name)) as children:

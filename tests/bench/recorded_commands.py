@@ -30,5 +30,5 @@ def _step_boards(checkout: Checkout) -> Figures:
     """Time the template for two legs. A short run first fills the caches of builds and bytecode."""
     if not (folder := checkout.folder / "legs").exists():
         write_template(TWO_LEGS, folder)
-        checkout.timed(f"{RUN_LEGS} --set run.duration_s=0.01")
-    return checkout.timed(RUN_LEGS)
+        checkout.timed_ticks(f"{RUN_LEGS} --set run.duration_s=0.01")
+    return checkout.timed_ticks(RUN_LEGS)

@@ -81,8 +81,9 @@ def time_one_tick() -> Figures:
     """Time `decmesh run` for a single tick, the shortest possible wait for a result."""
     with TemporaryDirectory(prefix="decmesh-bench-") as folder:
         command = [sys.executable, "-m", "decmesh", "run", "paper", "--out", f"{folder}/run"]
+        command += ["--set", "run.duration_s=0.001", "--no-follow-up"]
         began = time.perf_counter()
-        subprocess.run([*command, "--set", "run.duration_s=0.001"], check=True, capture_output=True)
+        subprocess.run(command, check=True, capture_output=True)
         return {"seconds": time.perf_counter() - began}
 
 
