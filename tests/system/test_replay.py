@@ -49,13 +49,23 @@ def settings(name: str) -> list[str]:
     return [word for setting in SHORT[name] for word in ("--set", setting)]
 
 
-@pytest.mark.parametrize("name", [pytest.param("storm", marks=pytest.mark.core), "two-arms"])
-def test_s20_processes_and_twin_have_the_same_logical_hash(tmp_path: Path, name: str) -> None:
+@pytest.mark.parametrize(
+    ("name", "code"),
+    [
+        # Its faults are so close together that the foot would tip.
+        pytest.param("storm", ExitCode.VIOLATED, marks=pytest.mark.core, id="storm"),
+        pytest.param("two-arms", ExitCode.INCONCLUSIVE, id="two-arms"),
+    ],
+)
+def test_s20_processes_and_twin_have_the_same_logical_hash(
+    tmp_path: Path, name: str, code: ExitCode
+) -> None:
     digests = set()
     for mode in ([], ["--twin"]):
         folder = str(tmp_path / f"run{len(mode)}")
-        result = decmesh("run", name, *settings(name), *mode, "--out", folder, "--json")
-        assert result.returncode == ExitCode.OK, result.stderr
+        options = *settings(name), *mode, "--no-follow-up", "--out", folder, "--json"
+        result = decmesh("run", name, *options)
+        assert result.returncode == code, result.stderr
         digests.add(json.loads(result.stdout)["logical_sha256"])
         check(read_spool_of(Path(folder)))
         replay = decmesh("replay", folder)

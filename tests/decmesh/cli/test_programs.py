@@ -37,7 +37,8 @@ PLANT = (
 BOARD = (
     "neck --scenario paper --set run.seed=2 --module head --gdb 0 --realtime-priority --lifeline"
 )
-RESULT_FLAGS = "--out", "--json", "--report", "--require", "--strict", "--allow", "--junit"
+RESULT_FLAGS = "--out", "--json", "--report", "--verbose", "--no-mcap"
+VERDICT_FLAGS = "--require", "--strict", "--allow", "--junit", "--no-follow-up"
 PARSERS = {"plant": plant_program._arguments, "board": board_program._parse_arguments}
 
 
@@ -57,7 +58,7 @@ def test_the_program_gets_the_same_values_as_from_its_own_command_line(
 @pytest.mark.parametrize(
     ("command", "added"),
     [
-        ("plant", {"--duration", "--loss", "--delay", "--verbose", "--no-mcap", *RESULT_FLAGS}),
+        ("plant", {"--duration", "--loss", "--delay", *RESULT_FLAGS, *VERDICT_FLAGS}),
         ("board", {"--rig", "--keep-running"}),
     ],
 )

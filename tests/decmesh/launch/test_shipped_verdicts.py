@@ -12,7 +12,8 @@ from msgspec.structs import replace
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
-from decmesh.metrics.judging.gates import STRICT, STRICT_EXIT_CODE
+from decmesh.metrics.judging.gates import STRICT
+from decmesh.metrics.judging.kinds import Category
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import EMULATED
@@ -59,9 +60,10 @@ def test_scenario_with_chips_passes(name):
     scenario, allow = load(name), ("failed-elections", *ALLOWED.get(name, ()))
     on_host = replace(scenario, boards=tuple(replace(board, mcu=None) for board in scenario.boards))
     chips = RunAnalysis(simulated(scenario), follow_up=FollowUpPolicy.NEVER)
-    host = RunAnalysis(simulated(on_host), follow_up=FollowUpPolicy.STRICT)
+    host = RunAnalysis(simulated(on_host), follow_up=FollowUpPolicy.TEST)
     assert np.abs(chips.trajectory.angles_rad - host.trajectory.angles_rad).max() < 1e-6
-    assert chips.judgement.counted(STRICT_EXIT_CODE.allowing(allow)) == []
+    reasons = chips.judgement.counted(STRICT.allowing(allow))
+    assert [reason for reason in reasons if reason.category is not Category.UNDECIDED] == []
     assert host.judgement.counted(STRICT.allowing(allow)) == []
 
 
