@@ -1,7 +1,7 @@
 """Tables of the keys in `summary.json`, generated from its types."""
 
 from decmesh.metrics.failsafe import FailsafeSummary
-from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
+from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.metrics.judging.requirement_result import Comparison
 from decmesh.metrics.network.bus import BusLineSummary, BusLinkSummary, BusSummary
 from decmesh.metrics.network.consensus_summary import LatencySummary, LeaderSummary
@@ -14,13 +14,13 @@ from decmesh.metrics.posture.com_path import ComPath
 from decmesh.metrics.posture.foot_margin import FootMargin
 from decmesh.metrics.posture.indices import Elections, Energy, Indices
 from decmesh.metrics.posture.sole_needed import SoleNeeded
-from decmesh.metrics.summary import SummaryKeys
+from decmesh.metrics.summary import SummaryKeys, WarningKeys
 from decmesh.recording.mcu_load import McuLoad
 from deploy.codegen.markdown import attribute_docs, table
 
 PARTS: dict[str, type] = {
     "": SummaryKeys,
-    "verdicts.0": RunVerdict,
+    "verdicts.0": WarningKeys,
     "requirements.0": Comparison,
     "indices.TS": Indices,
     "energy_j": Energy,

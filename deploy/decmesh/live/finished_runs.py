@@ -12,7 +12,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
 from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.judging.leaderless_text import final_stretches
-from decmesh.metrics.judging.verdict_text import verdict_text, warning_lines, with_cause_lines
+from decmesh.metrics.judging.verdict_text import verdict_text, warning_lines
 from decmesh.metrics.judging.verdicts import divergence_fix
 from decmesh.recording.as_scenario import saved_scenario
 from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, FELL, STOPPED
@@ -76,7 +76,7 @@ def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeV
         headline=headline.format(f"{tick * run.tick_s:.3f} s", fix=divergence_fix(run)),
         cause=cause,
         severity=SEVERITIES[analysis.status],
-        warnings=list(map(with_cause_lines, warning_lines(analysis.verdicts))),
+        warnings=list(map("\n".join, warning_lines(analysis.verdicts))),
         can_save=run.scenario.realtime is None,
         can_repeat=can_repeat,
         requirements=[

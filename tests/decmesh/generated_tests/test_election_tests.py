@@ -128,7 +128,8 @@ def test_a_leader_that_never_steps_down_is_traced_to_one_cut(tmp_path):
     restarts = decmesh("test", "tests/election-restarts.toml", "--json", cwd=tmp_path)
     assert "[failed-elections]" in restarts.stderr
     assert "offset" not in restarts.stderr
-    assert "offset" in json.loads(restarts.stdout)["checks"][0]["message"]
+    message = json.loads(restarts.stdout)["checks"][0]["message"]
+    assert ("caused by" in message, "offset" in message) == (True, False)
     (event,) = explained_events(tmp_path, "tests/election-partitions.toml")
     assert (event["do"], event["link"]) == ("cut", "hip")
 

@@ -25,4 +25,6 @@ def ignored_fault_warning(scenario: Scenario, fault: IgnoredFault) -> LostEvent:
             f" from {sender} since"
         )
         fix = "the program must inject link faults itself and report its frames in heard_mask"
-    return LostEvent(f"the faults of link {link} {finding}; {fix}, {EXAMPLE}", joint=receiver)
+    return LostEvent(
+        f"the faults of link {link} {finding}", joint=receiver, advice=f"{fix}, {EXAMPLE}"
+    )

@@ -121,9 +121,8 @@ def _shared_failure(kinds: Sequence[str], lockstep: LockstepRepeat) -> str | Non
 
 
 def _with_cause(judgement: Judgement, main: Reason, cause: str) -> Judgement:
-    """Add a cause to the first clause of the main reason, which the verdict's line shows."""
-    head, separator, rest = main.message.partition("; ")
-    explained = main._replace(message=f"{head}, and {cause}{separator}{rest}")
+    """Add a cause to the finding of the main reason, which the verdict's line shows."""
+    explained = main._replace(finding=f"{main.finding}, and {cause}")
     return Judgement(tuple(explained if each is main else each for each in judgement.reasons))
 
 

@@ -9,6 +9,7 @@ from decmesh.metrics.judging.full_disk import full_disk_line
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirement_result import RequirementResult
+from decmesh.metrics.judging.verdicts import lost_warning
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.tabular.junit import JunitCase
 from plant_server.session.record import COMPLETE
@@ -32,7 +33,7 @@ def run_reasons(
             yield reason
     for lost in lost_events:
         category = Category.AT_REST if lost.obstacle in RESTS else Category.UNTESTED
-        yield Reason(category, lost.message, VerdictKind.LOST_EVENT.value, lost.joint)
+        yield Reason.of(lost_warning(lost))._replace(category=category)
     yield from requirement_reasons(requirements)
     if run.trajectory.start_tick:
         yield Reason(Category.UNFINISHED, "the time range omits the start of the run")

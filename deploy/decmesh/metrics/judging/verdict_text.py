@@ -1,6 +1,5 @@
 """The verdict and the warnings of a run in words, for the terminal, the report and the page."""
 
-import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from decmesh.metrics.judging.judgement import Reason, status_for
@@ -11,9 +10,6 @@ from protocol.counts import counted
 
 SHOWN_PER_KIND = 8
 ONLY_THE_RUN = "this covers only the run"
-_CAUSES = re.compile(r"; (\d[\d,]* caused by [^;]*?)(?:; (.*))? \[failed-elections\]$")
-_NEXT_CAUSE = re.compile(r", (\d[\d,]*|others|some) by ")
-"""These two follow the wording of `FailedElections.text`."""
 
 
 def verdict_text(
@@ -47,20 +43,20 @@ def main_reason(
     """Explain a status by the reasons that its gate counts, or a pass by what was checked."""
     if not reasons:
         met = f" and met {counted(requirements, 'requirement')}" if requirements else ""
-        messages = {warning.kind: warning.message for warning in warnings}
+        findings = {warning.kind: warning.finding for warning in warnings}
         caveats = [f"had {leaderless_text(leaderless)}"] if leaderless else []
-        if late := messages.get(VerdictKind.LATE_FAULT):
-            caveats.append(late.partition("; ")[0])
+        if late := findings.get(VerdictKind.LATE_FAULT):
+            caveats.append(late)
         caveat = f", but {', and '.join(caveats)}" if caveats else ""
-        if verbose and messages:
-            return f"the robot stood{met}{caveat} (not counted: {', '.join(messages)})"
-        has_failures = VerdictKind.FAILED_ELECTIONS in messages
+        if verbose and findings:
+            return f"the robot stood{met}{caveat} (not counted: {', '.join(findings)})"
+        has_failures = VerdictKind.FAILED_ELECTIONS in findings
         despite = " despite failed elections" if has_failures and not leaderless else ""
-        return f"the robot stood{met}{despite}{caveat}{_other_warnings_text(messages)}"
+        return f"the robot stood{met}{despite}{caveat}{_other_warnings_text(findings)}"
     first, *others = reasons
     text = first.message
     if first.kind is not None:  # The warning's own line has its causes and its fix.
-        text = _with_kind(text.partition("; ")[0], first.kind)
+        text = _with_kind(first.finding, first.kind)
     text += f" (and {counted(len(others), 'more reason')})" if others else ""
     return with_leaderless(text, leaderless)
 
@@ -71,25 +67,23 @@ def _other_warnings_text(kinds: Iterable[str]) -> str:
     return f"; see the warning{'s' * (len(others) > 1)} [{', '.join(others)}]" if others else ""
 
 
-def warning_lines(warnings: Iterable[RunVerdict]) -> Iterator[str]:
-    """Yield each warning with the kind that `--allow` takes, at most `SHOWN_PER_KIND` of a kind."""
-    messages: dict[str, list[str]] = {}
+def warning_lines(warnings: Iterable[RunVerdict]) -> Iterator[list[str]]:
+    """Yield the lines of each warning, for at most `SHOWN_PER_KIND` of a kind."""
+    by_kind: dict[str, list[RunVerdict]] = {}
     for warning in warnings:
-        messages.setdefault(warning.kind, []).append(warning.message)
-    for kind, lines in messages.items():
-        yield from (_with_kind(line, kind) for line in lines[:SHOWN_PER_KIND])
-        if len(lines) > SHOWN_PER_KIND:
-            yield f"{len(lines) - SHOWN_PER_KIND} more of the kind {kind}; see summary.json"
+        by_kind.setdefault(warning.kind, []).append(warning)
+    for kind, alike in by_kind.items():
+        yield from map(_lines, alike[:SHOWN_PER_KIND])
+        if len(alike) > SHOWN_PER_KIND:
+            yield [f"{len(alike) - SHOWN_PER_KIND} more of the kind {kind}; see summary.json"]
 
 
-def with_cause_lines(warning: str) -> str:
-    """Give each counted cause of failed elections its own line, in one of the `warning_lines`."""
-    if (match := _CAUSES.search(warning)) is None:
-        return warning
-    heading = _with_kind(warning[: match.start()], VerdictKind.FAILED_ELECTIONS.value)
-    causes = _NEXT_CAUSE.sub(r"\n\1 caused by ", match[1])
-    causes = causes.replace("some caused by several", "some had several of these causes")
-    return "\n".join(filter(None, [heading, causes, match[2]]))
+def _lines(warning: RunVerdict) -> list[str]:
+    """End the first line with the kind that `--allow` takes. Elections can have many causes."""
+    if warning.kind != VerdictKind.FAILED_ELECTIONS or len(warning.causes) <= 1:
+        return [_with_kind(warning.message, warning.kind)]
+    heading = _with_kind(warning.finding, warning.kind)
+    return [*filter(None, [heading, *warning.causes, warning.advice])]
 
 
 def _with_kind(message: str, kind: str) -> str:

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from decmesh.metrics.injected.lost_events import LostEvent
 from decmesh.metrics.injected.unplugs import abandoned_unplugs
 from decmesh.metrics.network.election_latency import decision_tick
 from decmesh.metrics.network.heals import correct_election_tick, decided_before, delay_text
@@ -30,6 +31,8 @@ from protocol.robot.modules import Attach, ModuleRejection, decode_module
 from protocol.robot.states import DRIVING
 
 SHOWN_MAX = 8
+
+SLOW_START = "a board needs time to start in realtime"
 
 
 class PlugTiming(NamedTuple):
@@ -110,20 +113,20 @@ def plug_list(plugs: list[PlugTiming], tick_s: float, limit: int) -> str:
     return ", ".join(texts) + (f" and {len(plugs) - limit:,} more" if len(plugs) > limit else "")
 
 
-def late_plug_lines(plugs: list[PlugTiming], tick_s: float) -> Iterator[tuple[str, str]]:
-    """Yield the joint and a warning for each accepted plug whose board never drove."""
+def late_plug_warnings(plugs: list[PlugTiming], tick_s: float) -> Iterator[LostEvent]:
+    """Yield a warning for each accepted plug whose board never drove."""
     for plug in plugs:
         if plug.first_torque_s is None and plug.rejected is None:
             message = (
                 f"{_name(plug)} was plugged in at {plug.tick * tick_s:.3f} s, but its board never"
-                " drove the joint; a board needs time to start in realtime, so plug it in earlier"
-                " or leave it in for longer (run.duration_s)"
+                " drove the joint"
             )
-            yield plug.joint, message
+            fix = "plug it in earlier or leave it in for longer (run.duration_s)"
+            yield LostEvent(message, joint=plug.joint, advice=f"{SLOW_START}, so {fix}")
 
 
-def early_fault_lines(run: Trajectory, plugs: list[PlugTiming]) -> Iterator[tuple[str, str]]:
-    """Yield the joint and a warning for each timed fault that began while its module started."""
+def early_fault_warnings(run: Trajectory, plugs: list[PlugTiming]) -> Iterator[LostEvent]:
+    """Yield a warning for each timed fault that began while its module started."""
     for plug in plugs:
         if plug.module is None or plug.first_torque_s is None:
             continue
@@ -136,10 +139,10 @@ def early_fault_lines(run: Trajectory, plugs: list[PlugTiming]) -> Iterator[tupl
             ):
                 message = (
                     f"the fault of {_name(plug)} at {tick * run.tick_s:.3f} s began before its"
-                    " board drove the joint; a board needs time to start in realtime, so leave"
-                    f" more than {plug.first_torque_s:.3f} s after the plug"
+                    " board drove the joint"
                 )
-                yield plug.joint, message
+                fix = f"leave more than {plug.first_torque_s:.3f} s after the plug"
+                yield LostEvent(message, joint=plug.joint, advice=f"{SLOW_START}, so {fix}")
 
 
 def _name(plug: PlugTiming) -> str:

@@ -117,7 +117,7 @@ def _chatter(run: Trajectory, board: int, swing_nm: float) -> tuple[Chatter, int
     return joint, decided_tick or 0
 
 
-def chatter_line(joints: Sequence[Chatter], end_s: float) -> str:
+def chatter_clauses(joints: Sequence[Chatter], end_s: float) -> list[str]:
     """Describe one or more chattering joints; the run or time range ends at `end_s`."""
     worst = max(joints, key=lambda joint: joint.amplitude_nm)
     to_the_end = worst.until_s > end_s - 1.0 / worst.frequency_hz
@@ -130,7 +130,7 @@ def chatter_line(joints: Sequence[Chatter], end_s: float) -> str:
         f"({hertz} Hz, ±{amplitude} N m)"
     )
     others = [joint.joint for joint in joints if joint is not worst]
-    return f"{line}; also affected: {', '.join(others)}" if others else line
+    return [line, f"also affected: {', '.join(others)}"] if others else [line]
 
 
 def turning_points(values: Floats, swing: float) -> tuple[Integers, Floats]:

@@ -6,7 +6,7 @@ import numpy as np
 
 from decmesh.metrics.network.latency import Distribution, spread, ticks_ns
 from decmesh.metrics.network.link_counts import MISSED, total
-from decmesh.metrics.posture.chatter import chatter_line
+from decmesh.metrics.posture.chatter import chatter_clauses
 from decmesh.metrics.posture.indices import NEVER, Elections
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.report.page import PageTable, Section
@@ -65,7 +65,7 @@ def _speed(run: ReportedRun) -> str:
 
 def _chatter(run: ReportedRun) -> str:
     chatter = run.analysis.chatter
-    return chatter_line(chatter, run.end_s) if chatter else NONE
+    return "; ".join(chatter_clauses(chatter, run.end_s)) if chatter else NONE
 
 
 def _per_leg(cell: Callable[[ReportedRun], str]) -> Callable[[ReportedRun], str]:

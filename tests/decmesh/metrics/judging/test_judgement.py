@@ -30,7 +30,7 @@ def test_every_kind_has_a_category():
     ],
 )
 def test_the_verdict_names_the_worst_reason_that_counts(kinds, options, text):
-    warnings = [RunVerdict(kind, "problem; fix") for kind in kinds]
+    warnings = [RunVerdict(kind, "problem", advice="fix") for kind in kinds]
     reasons = judge("complete", map(Reason.of, warnings)).counted(verdict_gate(**options))
     assert verdict_text(reasons, warnings) == text
 

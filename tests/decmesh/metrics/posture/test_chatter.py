@@ -6,7 +6,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from decmesh.metrics.posture.chatter import Chatter, chatter, chatter_line, turning_points
+from decmesh.metrics.posture.chatter import Chatter, chatter, chatter_clauses, turning_points
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats
 from protocol.robot.gains import load_stiffness_nm_rad
@@ -94,7 +94,7 @@ def test_very_short_run_has_no_chatter(quiet: Trajectory) -> None:
 @pytest.mark.parametrize(("amplitude_nm", "shown"), [(6.054, "±6.05 "), (999.8, "±1,000 ")])
 def test_the_warning_gives_the_amplitude_without_an_exponent(amplitude_nm, shown):
     entry = {"joint": "knee", "from_s": 1.0, "until_s": 2.0, "frequency_hz": 22.61}
-    assert shown in chatter_line([Chatter(**entry, amplitude_nm=amplitude_nm)], end_s=3.0)
+    assert shown in chatter_clauses([Chatter(**entry, amplitude_nm=amplitude_nm)], end_s=3.0)[0]
 
 
 def test_turning_points_ignore_small_reversals() -> None:
