@@ -14,6 +14,7 @@ from decmesh.scenario.load import load
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.loop_delay import loop_delay_ticks, lumped_ticks_max
 from protocol.robot.events import Departure, Plug, Unplug, command_of
+from tests.decmesh.metrics.network.failure_text import described
 from tests.realtime.robot import MS, Host, NativeRobot
 from tests.recorded import collected
 
@@ -119,7 +120,7 @@ def test_only_deadlines_missed_during_an_election_are_its_cause():
         for board in times.boards
     ]
     times = replace(times, boards=between)
-    text = election_failures(recording.trajectory, recording.epochs, None, times).text
+    text = described(election_failures(recording.trajectory, recording.epochs, None, times))
     assert text.startswith("the cause is unknown")
 
 
@@ -129,8 +130,8 @@ def test_a_stalled_plant_explains_the_elections_that_safe_boards_miss(seed):
     host = Host(seed=seed, stall=0.01, busy_ns=80 * MS)
     recording = recorded(realtime("run.duration_s=1.5"), host)
     failures = election_failures(recording.trajectory, recording.epochs, None, recording.realtime)
-    assert "gaps in the plant's observations" in failures.text
-    assert "unknown" not in failures.text
+    assert "gaps in the plant's observations" in described(failures)
+    assert "unknown" not in described(failures)
     assert failures.is_due_to_misses
 
 
@@ -138,8 +139,8 @@ def test_a_stalled_plant_explains_the_elections_that_safe_boards_miss(seed):
 def test_a_punctual_plant_is_not_blamed_for_failed_elections():
     recording = recorded(realtime("run.duration_s=1", 'link=[{link="all", loss=0.6}]'))
     failures = election_failures(recording.trajectory, recording.epochs, None, recording.realtime)
-    assert "loss" in failures.text
-    assert "gaps" not in failures.text
+    assert "loss" in described(failures)
+    assert "gaps" not in described(failures)
 
 
 def test_skipped_periods_reach_every_election_within_them():

@@ -58,6 +58,9 @@ def test_the_run_line_of_a_test_names_it(tmp_path, allow):
     assert result.passed
     assert (NO_LEADER in result.checks[0].line) == (not allow)
     assert (GAP_LIMIT in " ".join(result.notes)) == (not allow)
+    shown = commands.decmesh("test", tmp_path / "robot.toml", "--out", tmp_path / "shown").stdout
+    (line,) = (line for line in shown.splitlines() if line.startswith("PASS  "))
+    assert (NO_LEADER in line) == (not allow)
 
 
 @pytest.mark.quick_cases(1)

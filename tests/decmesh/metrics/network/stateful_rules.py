@@ -97,3 +97,17 @@ class RarelyOneLeader(Plain):
 class AllMove(Plain):
     def is_enabled(self, _now, _has_won):
         return True
+
+
+class NoSuccessor(Plain):
+    """It keeps the winner of its first `epochs` elections, and never notices its loss."""
+
+    leader = None
+
+    def vote(self, now):
+        vote = super().vote(now)
+        if now.last and now.epoch < self.epochs:
+            self.leader = vote.best.board
+        if self.leader is None:
+            return vote
+        return Vote(vote.best, enabled=self.leader == self.board, estimate=self.leader)

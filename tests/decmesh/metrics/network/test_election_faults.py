@@ -15,6 +15,7 @@ from decmesh.metrics.network.election_faults import election_failures
 from decmesh.recording.realtime_times import SilentLink
 from decmesh.scenario.load import load
 from decmesh.stability.agreement import agreement
+from tests.decmesh.metrics.network.failure_text import described
 
 BRAKED = {"unattended.how": "braked"}
 
@@ -177,11 +178,11 @@ def test_a_silent_link_is_named_once_for_both_directions():
     columns = dict.fromkeys(("due_s", "skipped", "late"), np.zeros(1, bool))
     punctual = SimpleNamespace(**columns, seen_tick=np.zeros(1, int))
     times = SimpleNamespace(silent_links=silent, boards=[punctual] * 3)
-    text = election_failures(unmodelled, result.epochs, None, times).text
+    text = described(election_failures(unmodelled, result.epochs, None, times))
     assert text == "caused by the silent link knee-hip (0.25 s to 0.85 s)"
     silent[1] = SilentLink("ankle-knee", "ankle", "knee", 0.55, 0.85, recovered=True)
     failures = election_failures(unmodelled, result.epochs, None, times)
-    assert ("ankle-knee" in failures.text, failures.is_unprovoked) == (True, False)
+    assert ("ankle-knee" in described(failures), failures.is_unprovoked) == (True, False)
 
 
 @pytest.mark.slow

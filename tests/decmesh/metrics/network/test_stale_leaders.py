@@ -8,6 +8,7 @@ from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from tests.commands import decmesh as command
+from tests.decmesh.metrics.network.failure_text import described
 from tests.decmesh.studies.without_figures import without_figures
 
 pytestmark = pytest.mark.slow
@@ -50,7 +51,7 @@ def test_a_slow_clock_that_only_leaves_stale_leaders_does_not_make_elections_fau
     clock = "board.knee.clock.skew_ppm=-10000", "run.seed=28", "election.period_s=0.05"
     run = metrics(*clock, "board.*.initial_deg=3", "board.knee.initial_deg=0")
     assert 0 < run.failed_elections == run.epochs.stale.sum()
-    assert "skew_ppm" in run.election_failures.text
+    assert "skew_ppm" in described(run.election_failures)
     assert not run.has_unprovoked_election_failures
 
 

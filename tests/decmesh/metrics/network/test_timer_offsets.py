@@ -16,6 +16,7 @@ from decmesh.scenario.load import load
 from decmesh.tolerance.explanation.hardware_errors import HardwareErrors
 from decmesh.tolerance.plans.start_times import round_starts
 from tests.decmesh import recordings
+from tests.decmesh.metrics.network.failure_text import described
 
 GOSSIP = "election.timer=gossip"
 CUT = 'event=[{at_s=0.05, do="cut", link="knee-hip", duration_s=0.7}]'
@@ -59,12 +60,12 @@ def test_a_cut_excuses_the_failures_of_timers_that_work_without_it(settings):
 def test_loss_is_not_blamed_for_a_member_that_left():
     unplug = 'event=[{at_s=0.001, do="unplug", joint="hip", duration_s=0.02}]'
     run = analysis(GOSSIP, unplug, "link.loss=0.01", "board.knee.initial_deg=20")
-    assert "hip" in run.election_failures.text
-    assert "loss" not in run.election_failures.text
+    assert "hip" in described(run.election_failures)
+    assert "loss" not in described(run.election_failures)
 
 
 def test_the_remedy_works():
-    _, *remedy = analysis(*DRIFT).election_failures.text.split(" --set ")
+    _, *remedy = described(analysis(*DRIFT).election_failures).split(" --set ")
     assert not analysis(*DRIFT, *remedy).failed_elections
 
 
@@ -122,10 +123,10 @@ def test_the_forecast_gives_the_openings_of_skewed_timers():
 def test_timers_are_not_blamed_for_a_board_that_left_before_its_opening():
     unplug = 'event=[{at_s=0.101, do="unplug", joint="knee"}]'
     run = analysis(unplug, "board.knee.clock.offset_ms=3", "run.duration_s=0.15")
-    assert "knee unplugged" in run.election_failures.text
+    assert "knee unplugged" in described(run.election_failures)
     assert not run.has_unprovoked_election_failures
 
 
 def test_an_offset_must_fit_into_one_phase_of_a_quorum():
     run = analysis("election.protocol=quorum", "election.rounds=8", "board.knee.clock.offset_ms=6")
-    assert "too far apart" in run.election_failures.text
+    assert "too far apart" in described(run.election_failures)

@@ -15,6 +15,7 @@ from decmesh.scenario.messages.clock_notes import timer_notes
 from decmesh.stability.rounds import round_advice
 from tests.decmesh import recordings
 from tests.decmesh.emulation import needs_emulator
+from tests.decmesh.metrics.network.failure_text import described
 
 pytestmark = pytest.mark.slow
 
@@ -89,8 +90,8 @@ def test_loss_does_not_excuse_a_drift_beyond_the_repeats(repeats, delay_ms):
     run, scenario = analysis(*drifting), load("paper", drifting)
     first_tick = run.epochs.first_tick[run.epochs.failed(scenario.election)][0]
     assert TimerForecast(scenario).parting_tick() == pytest.approx(first_tick, abs=110)
-    assert "repeat" in analysis(*drifting, "link.loss=0.05").election_failures.text
-    assert works_for_every_winner([*drifting, *pasted(run.election_failures.text)])
+    assert "repeat" in described(analysis(*drifting, "link.loss=0.05").election_failures)
+    assert works_for_every_winner([*drifting, *pasted(described(run.election_failures))])
     close = analysis(*robot, "board.hip.clock.skew_ppm=1", "link.loss=0.6")
     assert close.failed_elections
     assert not close.has_unprovoked_election_failures
@@ -156,8 +157,10 @@ def test_a_board_that_a_quorum_excludes_is_named_with_remedies(
     settings = *QUORUM, setting, f"event=[{{at_s=0.23, {event}}}]"
     run = analysis(*settings, source=source)
     assert run.has_unprovoked_election_failures
-    assert f"excluded {joint};" in run.election_failures.text
-    for remedy, protocol in zip(run.election_failures.text.split(", or "), protocols, strict=True):
+    assert f"excluded {joint};" in described(run.election_failures)
+    for remedy, protocol in zip(
+        described(run.election_failures).split(", or "), protocols, strict=True
+    ):
         repaired = analysis(*settings, *pasted(remedy), source=source)
         assert repaired.trajectory.scenario.election.protocol == protocol
         assert not repaired.has_unprovoked_election_failures
@@ -169,7 +172,7 @@ def test_the_advised_gossip_has_the_rounds_for_the_bus(network):
     drift = "board.ankle.clock.skew_ppm=-10000", "board.hip.clock.skew_ppm=10000"
     settings = *network, *drift, "election.timer=free", "election.rounds=8"
     (note,) = timer_notes(load("paper", settings))
-    assert pasted(analysis(*settings).election_failures.text) == pasted(note)
+    assert pasted(described(analysis(*settings).election_failures)) == pasted(note)
     assert works_for_every_winner([*settings, *pasted(note)])
 
 

@@ -14,6 +14,7 @@ from decmesh.metrics.network.touched_elections import Reach, attribute_touched
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.load import load
 from protocol.robot.election_protocols import BUILT_IN_PROTOCOLS, find_protocol
+from tests.decmesh.metrics.network.failure_text import described
 
 pytestmark = pytest.mark.slow
 PLANS = int(os.environ.get("DECMESH_ELECTION_PLANS", "36"))
@@ -110,21 +111,21 @@ def test_a_delay_elsewhere_does_not_take_the_excuse_from_a_light_loss():
     keys = {"link": [{"link": "knee-hip", "loss": 0.01}], "run.duration_s": 20}
     delay = event(0, "delay", 8, link="ankle-knee", delay_ms=2)
     found = failures("paper", keys | {"event": [delay]})
-    assert "loss 1 %" in found.text
+    assert "loss 1 %" in described(found)
     assert not found.is_unprovoked
 
 
 def test_a_replugged_board_may_fill_its_delay_line_for_several_epochs():
     keys = {"election.period_s": 0.01, "board.*.lumped_delay_ms": 40}
     found = failures("paper", keys | {"event": [event(0.2, "unplug", 0.05, joint="knee")]})
-    assert "start-up of knee" in found.text
+    assert "start-up of knee" in described(found)
     assert not found.is_unprovoked
 
 
 def test_a_module_may_leave_during_the_rounds():
     events = [HEAD | {"at_s": 1.05}, {"at_s": 2.001, "do": "unplug", "joint": "neck"}]
     found = failures("add-module", {"event": events, "run.duration_s": 2.5})
-    assert "neck" in found.text
+    assert "neck" in described(found)
     assert not found.is_unprovoked
 
 
