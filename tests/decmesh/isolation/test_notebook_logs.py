@@ -1,4 +1,4 @@
-"""In a notebook, a follow-up adds nothing to the log of a control law."""
+"""In a notebook, a follow-up has the state of a control law, and adds nothing to its log."""
 
 import os
 import subprocess
@@ -109,3 +109,48 @@ def test_a_library_with_a_thread_pool_is_followed_up_outside_the_kernel(tmp_path
     (tmp_path / "site-packages").mkdir()
     (tmp_path / "site-packages/pooled.py").write_text(POOLED_LIBRARY)
     assert run_notebook(tmp_path, "from pooled import stiffness") == ("pass", TICKS, TICKS)
+
+
+LIMP_LATER = """
+import threading
+
+import decmesh
+import numpy as np
+
+threading.Thread(target=threading.Event().wait, daemon=True).start()
+{assignment}
+TABLE = np.ones(2)
+VIEW = TABLE[1:]
+
+
+class Law:
+    def __init__(self, config):
+        pass
+
+    def torque_nm(self, seen):
+        TABLE[1] = seen.tick <= 300
+        load, scale = seen.body.supported, {scale} if seen.tick > 300 else 1.0
+        gravity_nm = load.mass_kg * 9.81 * load.x_m
+        return -scale * (gravity_nm + 60 * seen.error_rad + 20 * seen.rate_rad_s)
+
+
+keys = {{"board.hip.controller": Law, "run.duration_s": 1, "run.tick_ms": 5}}
+print(decmesh.run("paper", set=keys, follow_up={follow_up}).status)
+"""
+
+
+@pytest.mark.parametrize(
+    ("assignment", "scale", "follow_up", "status"),
+    [
+        ("np.LATER = 0.0", "getattr(np, 'LATER', 1.0)", True, "fail"),
+        ("np.LATER = 0.0", "getattr(np, 'LATER', 1.0)", None, "inconclusive"),
+        ("SCALE = 0.0", "globals().get('SCALE', 1.0)", True, "fail"),
+        ("", "float(VIEW[0])", None, "fail"),
+    ],
+)
+def test_a_notebook_does_not_pass_a_hip_that_goes_limp(
+    tmp_path, assignment, scale, follow_up, status
+):
+    cell = LIMP_LATER.format(assignment=assignment, scale=scale, follow_up=follow_up)
+    output = subprocess.check_output([sys.executable, "-c", cell], cwd=tmp_path, text=True)
+    assert output.strip() == status

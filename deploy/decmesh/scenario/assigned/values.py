@@ -117,10 +117,12 @@ class Fingerprint:
                 parts = [value.func]
         return parts
 
+    def _is_local(self, value: type | FunctionType) -> bool:
+        return value.__module__ == "__main__" or "<" in value.__qualname__
+
     def _definition(self, value: type | FunctionType) -> list[Any]:
         """Return the content of a class or function, unless its name identifies it."""
-        in_script = value.__module__ == "__main__"
-        is_local = in_script or "<" in value.__qualname__
+        is_local = self._is_local(value)
         if isinstance(value, type):
             return [dict(_attributes((), value)), value.__bases__] if is_local else []
         if not is_local:
