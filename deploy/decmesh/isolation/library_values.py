@@ -6,8 +6,9 @@ of native code is invisible.
 """
 
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from logging import Logger
+from math import inf
 from types import FunctionType, ModuleType
 from typing import Any
 from zlib import crc32
@@ -20,6 +21,8 @@ LibraryValues = dict[str, dict[str, str]]
 """The text of each setting, by module and attribute."""
 _SCALARS = (type(None), bool, int, float, complex, str, bytes)
 _DEPTH_MAX, _ITEMS_MAX = 3, 1000
+_STAMP_MIN = 2**30
+"""Larger numbers are mostly addresses, hashes and times, which differ in every process."""
 _PROCESS_MODULES = frozenset({"sys", "builtins"})
 """These describe the interpreter, and a notebook adds to them."""
 _PROJECT = frozenset({"decmesh", "module_agent", "plant_server", "protocol"})
@@ -67,7 +70,7 @@ def _text(value: Any, home: str, depth: int) -> str:
     """Return an empty text for a value that is not a setting. This runs no code of the value."""
     kind = type(value)
     if kind in _SCALARS or issubclass(kind, np.number):
-        return hex(value) if kind is int else repr(value)
+        return _scalar_text(value)
     if kind is np.ndarray:
         return "" if value.dtype.hasobject else f"{value.shape} {crc32(value.tobytes())}"
     if kind is FunctionType:
@@ -75,14 +78,22 @@ def _text(value: Any, home: str, depth: int) -> str:
     if depth == 0 or issubclass(kind, ModuleType | Logger):
         return ""
     if kind in (list, tuple, dict):
-        items = [*value.items()] if kind is dict else value
-        if len(items) > _ITEMS_MAX:
-            return ""
-        texts = [_text(item, home, depth - 1) for item in items]
-        # Other items may come from a set, whose order differs between processes.
-        is_ordered = any(type(item) in (int, float) for item in items)
-        return ",".join(filter(None, texts if is_ordered else sorted(texts)))
+        return _item_text([*value.items()] if kind is dict else value, home, depth - 1)
     return _attribute_text(value, home) if depth == _DEPTH_MAX else ""
+
+
+def _scalar_text(value: Any) -> str:
+    is_stamp = type(value) in (int, float) and _STAMP_MIN <= abs(value) < inf
+    return "" if is_stamp else repr(value)
+
+
+def _item_text(items: Sequence[object], home: str, depth: int) -> str:
+    if len(items) > _ITEMS_MAX:
+        return ""
+    texts = [_text(item, home, depth) for item in items]
+    # Other items may come from a set, whose order differs between processes.
+    is_ordered = any(type(item) in (int, float) for item in items)
+    return ",".join(filter(None, texts if is_ordered else sorted(texts)))
 
 
 def _attribute_text(value: Any, home: str) -> str:

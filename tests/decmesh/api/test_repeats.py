@@ -25,7 +25,8 @@ class Law:
 
     def torque_nm(self, seen):
         load, scale = seen.body.supported, later_knobs.SCALE if seen.tick > 300 else 1.0
-        return -scale * (load.mass_kg * 9.81 * load.x_m + 60 * seen.error_rad + 20 * seen.rate_rad_s)
+        gravity_nm = load.mass_kg * 9.81 * load.x_m
+        return -scale * (gravity_nm + 60 * seen.error_rad + 20 * seen.rate_rad_s)
 """
 
 
@@ -45,7 +46,7 @@ class Law:
 
 
 CUSTOM = SHORT | {"board.hip.controller": Law}
-NAMED = SHORT | {"board.hip.controller": "later_law.py:Law"}
+NAMED = SHORT | {"board.hip.controller": "later_law:Law"}
 
 
 @pytest.fixture
