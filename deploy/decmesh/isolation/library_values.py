@@ -1,8 +1,11 @@
 """The settings that a script may have assigned in libraries, in a form that processes can compare.
 
 A fork inherits them, but a fresh process does not. Only plain data and the names of functions
-count. Of the private attributes, which are mostly caches and counters, only floats do. The state
-of native code is invisible.
+count. A library's own state must not look like a setting, so there are limits:
+
+1. Private attributes are mostly caches and counters. Only their floats count.
+2. Submodules have registries, and names that an import leaves behind. Their text does not count.
+3. The state of native code is invisible.
 """
 
 import sys
@@ -70,11 +73,12 @@ def _text(value: Any, home: str, depth: int) -> str:
     """Return an empty text for a value that is not a setting. This runs no code of the value."""
     kind = type(value)
     if kind in _SCALARS or issubclass(kind, np.number):
-        return _scalar_text(value)
+        return _scalar_text(value, home)
     if kind is np.ndarray:
         return "" if value.dtype.hasobject else f"{value.shape} {crc32(value.tobytes())}"
     if kind is FunctionType:
-        return "" if _is_standard(home) else f"{value.__module__}.{value.__qualname__}"
+        is_setting = depth == _DEPTH_MAX and not _is_standard(home)
+        return f"{value.__module__}.{value.__qualname__}" if is_setting else ""
     if depth == 0 or issubclass(kind, ModuleType | Logger):
         return ""
     if kind in (list, tuple, dict):
@@ -82,9 +86,10 @@ def _text(value: Any, home: str, depth: int) -> str:
     return _attribute_text(value, home) if depth == _DEPTH_MAX else ""
 
 
-def _scalar_text(value: Any) -> str:
+def _scalar_text(value: Any, home: str) -> str:
     is_stamp = type(value) in (int, float) and _STAMP_MIN <= abs(value) < inf
-    return "" if is_stamp else repr(value)
+    is_name = "." in home and (value is None or isinstance(value, str | bytes))
+    return "" if is_stamp or is_name else repr(value)
 
 
 def _item_text(items: Sequence[object], home: str, depth: int) -> str:
