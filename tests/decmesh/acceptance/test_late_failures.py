@@ -38,10 +38,9 @@ def test_a_fall_in_the_follow_up_cannot_be_allowed(tmp_path: Path) -> None:
         'extends = "paper"\nallow = ["late-fault", "fall"]\nrun.duration_s = 2\n'
         'event = [{at_s = 1.9, do = "unplug", joint = "knee"}]'
     )
-    allowed = "late-fault,failed-elections"
     for command, code, text in (
         ("test a.toml --workers 1", 24, "run: the body fell"),
-        (f"run a.toml --twin --strict --allow {allowed} --out run", 0, "but the body fell"),
+        ("run a.toml --twin --out run", 24, "FAIL: the body fell"),
         ("explain a.toml --runs 2", 0, "FAIL: the body fell"),
         ("explain run --runs 2", 0, "FAIL: the body fell"),
     ):

@@ -139,9 +139,17 @@ def served_page(browser, page_source):
             server.shutdown()
 
 
+def _verdict_code(folder):
+    status = json.loads((folder / "summary.json").read_bytes())["status"]
+    return {"pass": 0, "fail": 24, "inconclusive": 25}[status]
+
+
 @contextmanager
-def live_run(browser, scenario, folder, *options, codes=(0,), realtime=False):
-    """Start `decmesh run --live`, open its page and pause a lockstep run."""
+def live_run(browser, scenario, folder, *options, codes=(), realtime=False):
+    """Start `decmesh run --live`, open its page and pause a lockstep run.
+
+    It must exit with one of the `codes`, or else with that of its verdict.
+    """
     clock = ["--realtime"] if realtime else SLOW
     argv = ["run", scenario, "--live", "--out", str(folder), *clock, *options]
     with start_decmesh(*argv, stderr=subprocess.PIPE) as launcher:
@@ -153,7 +161,7 @@ def live_run(browser, scenario, folder, *options, codes=(0,), realtime=False):
             for _ in folder.parent.glob(f"{folder.name}*/run.mcap"):
                 next(line for line in launcher.stderr if "Press Ctrl-C" in line)
             launcher.send_signal(signal.SIGINT)
-            assert launcher.wait(120.0) in codes
+            assert launcher.wait(120.0) in (codes or [_verdict_code(folder)])
         finally:
             launcher.terminate()
             launcher.communicate()

@@ -199,7 +199,7 @@ def test_a_laptop_shows_one_line_verdicts_and_keeps_the_contents_in_view(browser
 
 def test_a_short_reason_is_beside_its_verdict(tmp_path: Path) -> None:
     passed = composed(recording(run("paper", "run.duration_s=0.1")))[0]
-    assert passed.openings[0].reason == "the robot stood"
+    assert passed.openings[0].reason == "the robot stood; this covers only the run"
     report = tmp_path / "report.html"
     report.write_text(passed.html(), encoding="utf-8")
     edge = "document.querySelector('%s').getBoundingClientRect().%s"

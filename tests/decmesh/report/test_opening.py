@@ -16,6 +16,7 @@ from protocol.robot.events import Departure
 from tests.decmesh.recordings import recording, run, unfinished
 
 SHORT = "run.duration_s=1"
+LATE_LOSS = 'event=[{at_s=0.01, do="loss", loss=0.01}]'
 FALLS = ("hotplug-limp", 'event=[{at_s=0.0, do="unplug", joint="knee"}]')
 
 
@@ -33,7 +34,7 @@ def values(trajectory):
         (("paper", SHORT), {}, "good"),
         (("paper", SHORT), {"ending": "stopped"}, "caution"),
         (("paper", SHORT), {"events": [(5, Departure(1, "died"))]}, "failure"),
-        (("lossy", SHORT, "link.0.loss=0.6"), {}, "caution"),
+        (("paper", SHORT, LATE_LOSS), {}, "caution"),
         (FALLS, {}, "failure"),
     ],
 )
@@ -122,7 +123,8 @@ def test_captions_explain_the_abbreviations():
         (("paper", SHORT, 'require=["fell == 0"]'), {}, "PASS", "1 requirement"),
         (("paper", SHORT, 'require=["fell == 1"]'), {}, "FAIL", "fell == 1"),
         (("paper", SHORT, 'require=["fell == 1", "fell > 0"]'), {}, "FAIL", "1 more"),
-        (("lossy", SHORT, "link.0.loss=0.6"), {}, "INCONCLUSIVE", "--strict"),  # No follow-up.
+        (("lossy", SHORT), {}, "PASS", "covers only the run"),
+        (("paper", SHORT, LATE_LOSS), {}, "INCONCLUSIVE", "or use decmesh test"),
         (("paper", SHORT), {"ending": "stopped"}, "INCONCLUSIVE", "stopped"),
         (("paper", SHORT), {"ending": EXCERPT}, "INCONCLUSIVE", "time range"),
         (FALLS, {}, "FAIL", "[fall]"),

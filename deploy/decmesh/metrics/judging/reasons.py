@@ -55,7 +55,7 @@ def requirement_reasons(results: Iterable[RequirementResult]) -> Iterator[Reason
 def substitution_cases(
     group: str, reasons: Iterable[Reason], allow: Collection[str]
 ) -> list[JunitCase]:
-    """Return a failed case if a substitution counts. A JUnit file is a gate without `--strict`."""
+    """Return a failed case if a substitution counts."""
     kind = VerdictKind.SUBSTITUTED_BOARD.value
     if kind in allow or all(reason.kind != kind for reason in reasons):
         return []

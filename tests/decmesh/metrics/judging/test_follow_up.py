@@ -45,7 +45,7 @@ def test_a_late_plug_is_outside_the_digest():
 
 def test_only_the_lasting_one_of_two_late_outages_fails():
     timed = followed(simulated(scenario(f"{UNPLUG}, duration_s=0.02")))
-    assert (timed.status, timed.verdicts, timed.follow_up.simulated_s) == ("pass", [], 20)
+    assert (timed.status, timed.verdicts, timed.follow_up.simulated_s) == ("pass", [], 40)
     lasting = followed(simulated(scenario(UNPLUG)), allow=["fall", "late-fault"])
     assert (lasting.status, lasting.fell, lasting.follow_up.fell) == ("fail", False, True)
     fall_s = RunAnalysis(simulated(scenario(UNPLUG, duration_s=9))).ended_s
@@ -95,7 +95,7 @@ def test_a_script_s_fault_is_followed_and_stored(what, keys, status, tmp_path, m
     monkeypatch.delattr(analysis_module, "simulate_follow_up")
     opened = followed(read_recording(tmp_path / "run"))
     assert opened.status == result.status == status
-    assert opened.follow_up.fell or opened.follow_up.simulated_s == 20
+    assert opened.follow_up.fell or opened.follow_up.simulated_s >= 20
     monkeypatch.undo()
     saved = saved_scenario(tmp_path / "run").simulable
     assert followed(simulated(saved)).follow_up == opened.follow_up
@@ -133,7 +133,7 @@ def test_the_python_loop_streams_the_same_run(monkeypatch):
 def test_a_change_that_stays_is_followed_like_a_permanent_fault(event, is_followed):
     run = simulated(scenario(f"at_s=0.5, {event}", duration_s=6))
     analysis = RunAnalysis(run, follow_up=FollowUpPolicy.IF_OPEN)
-    assert (analysis.follow_up and analysis.follow_up.simulated_s) == (20 if is_followed else None)
+    assert (analysis.is_followed and analysis.follow_up.simulated_s >= 20) == is_followed
 
 
 @pytest.mark.parametrize(("loss_s", "status"), [(0.5, "pass"), (0.06, "inconclusive")])
@@ -177,7 +177,7 @@ def test_a_program_without_a_follow_up_needs_a_run_that_is_long_enough(setting, 
 def test_the_last_state_of_a_trace_is_followed_and_named():
     trace = "link.trace=[[0, 0, 0], [0.5, 2, 0]]"
     found = followed(simulated(load("paper", [trace, "run.duration_s=1"]))).follow_up
-    assert found.simulated_s == 20
+    assert found.simulated_s >= 20
     assert " 2 ms" in found.notes[0]
 
 
