@@ -9,13 +9,12 @@ from tests.commands import decmesh
 
 CORPUS = Path(__file__).parent / "corpus"
 EXAMPLES = Path(__file__).parents[3] / "deploy" / "examples"
-RULE_FILES = "raft.py", "raft.toml", "custom_election.py"
 TIMEOUT_S = 840.0
 
 
 def with_code(folder):
-    """Copy the corpus and the election examples into a folder."""
-    for file in (*CORPUS.glob("*.py"), *(EXAMPLES / name for name in RULE_FILES)):
+    """Copy the corpus and the Raft example into a folder."""
+    for file in (*CORPUS.glob("*.py"), EXAMPLES / "raft.py", EXAMPLES / "raft.toml"):
         shutil.copy(file, folder)
     return folder
 

@@ -7,7 +7,7 @@ import pytest
 import decmesh
 from decmesh.metrics.judging import durations
 from tests.decmesh.generated_tests import election_corpus as corpus
-from tests.decmesh.generated_tests.projects import with_code
+from tests.decmesh.generated_tests.projects import EXAMPLES, with_code
 from tests.decmesh.metrics.network import stateful_rules
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_in_empty_folder", "_forked_workers")]
@@ -19,7 +19,7 @@ TOPOLOGIES = {
     "chain4": (("j1", "j2", "j3", "j4"), ("j1-j2", "j2-j3", "j3-j4")),
     "chain5": (("j1", "j2", "j3", "j4", "j5"), ("j1-j2", "j2-j3", "j3-j4", "j4-j5")),
 }
-RULES = (*corpus.CORRECT, "custom_election:Ageing")
+RULES = (*corpus.CORRECT, "ageing:Ageing")
 
 
 @pytest.fixture(autouse=True)
@@ -84,6 +84,8 @@ def random_robot(seed):
 
 def run_random_robot(folder, seed):
     text, keys = random_robot(seed)
+    rule, _script = (EXAMPLES / "custom_election.py").read_text().split("\n\n\nfor ")
+    (folder / "ageing.py").write_text(rule)
     (file := with_code(folder) / "robot.toml").write_text(text)
     return decmesh.run(file, set=keys)
 
