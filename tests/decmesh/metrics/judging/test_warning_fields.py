@@ -9,6 +9,7 @@ from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.metrics.judging.verdict_text import verdict_text
 from decmesh.metrics.summary import reasons_in, warnings_in
+from tests.decmesh.metrics.network import stateful_rules
 
 MESSAGE = "the body fell; hip was limp; add a brake"
 
@@ -54,3 +55,12 @@ def test_a_small_offset_is_no_cause_of_failed_elections():
     assert any("hip" in cause for cause in entry["causes"])
     assert "offset" not in entry["message"]
     assert warnings_in(result.summary) == result.verdicts
+
+
+@pytest.mark.slow
+def test_an_offset_explains_only_the_elections_at_its_jumps():
+    offset = {"do": "sensor", "joint": "hip", "fault": "offset", "offset_deg": 6}
+    keys = {"election.protocol": f"{stateful_rules.__name__}:AllMove", "run.duration_s": 1.6}
+    keys |= {"event": [offset | {"at_s": 0.25, "duration_s": 1}]}
+    failures = decmesh.run("paper", set=keys, follow_up=False)._motion.election_failures
+    assert 1 <= sum(len(each.rows) for each in failures.explained) <= 3
