@@ -6,6 +6,7 @@ import random
 from itertools import pairwise, product
 
 import pytest
+from msgspec.structs import replace
 from scipy.stats import binom
 
 from decmesh.recording.epochs import epochs
@@ -35,8 +36,12 @@ def robot(settings):
 
 
 def recommended(settings):
+    """Start without the reserve of a chain, which the recommendation would keep."""
     scenario = robot(settings)
-    return recommendation(scenario, loss_rounds(scenario), round_advice(scenario).rounds_needed)
+    lossless = round_advice(scenario).rounds_needed
+    election = replace(scenario.election, rounds=min(scenario.election.rounds, lossless))
+    scenario = replace(scenario, election=election)
+    return recommendation(scenario, loss_rounds(scenario), lossless)
 
 
 def random_settings(seed, sizes):
