@@ -48,7 +48,8 @@ class CodeState:
 
     def _read(self, reach: "_Reach") -> list[object]:
         variables = {name: value for name, value in os.environ.items() if name in self._words}
-        state = [reach.text, reach.attributes, library_values(self._libraries), variables]
+        settings = library_values(self._libraries)
+        state: list[object] = [reach.text, reach.attributes, settings, variables]
         with suppress(FileNotFoundError):  # A working folder that was removed.
             state.append(Path.cwd())
         return [*state, _versions(self._files, self._words)]

@@ -63,7 +63,7 @@ class Repeats:
         analysis.repeats = self
         return analysis
 
-    def follow_up(self, analysis: RunAnalysis) -> FollowUp | None:
+    def follow_up(self, analysis: "_Analysis") -> FollowUp | None:
         """Return the follow-up; the first call simulates it."""
         if not self._found:
             may_follow = self._policy is not FollowUpPolicy.NEVER and can_follow(self._scenario)
@@ -71,8 +71,8 @@ class Repeats:
             self._found.append(self.guarded(lambda: self._follow(analysis)) if is_needed else None)
         return self._found[0]
 
-    def _follow(self, analysis: RunAnalysis) -> FollowUp | None:
-        found = RunAnalysis.follow_up.func(analysis)
+    def _follow(self, analysis: "_Analysis") -> FollowUp | None:
+        found = analysis.unshared_follow_up()
         has_classes = self._policy is FollowUpPolicy.IN_COPY or self._code.classes
         if found is None and has_classes and needs_fresh_process():
             return FollowUp(0.0, obstacle=BOUND)
@@ -95,7 +95,10 @@ class _Analysis(RunAnalysis):
 
     @cached_property
     def follow_up(self) -> FollowUp | None:
-        return self.repeats.follow_up(self) if self.repeats else super().follow_up
+        return self.repeats.follow_up(self) if self.repeats else self.unshared_follow_up()
+
+    def unshared_follow_up(self) -> FollowUp | None:
+        return super().follow_up
 
     def _repeated_in_lockstep(self) -> LockstepRepeat | None:
         repeat = super()._repeated_in_lockstep

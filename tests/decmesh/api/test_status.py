@@ -14,8 +14,8 @@ def test_elections_that_an_injected_fault_disturbs_pass(name):
 
 
 @pytest.mark.parametrize("processes", [False, pytest.param(True, marks=pytest.mark.processes)])
-@pytest.mark.parametrize(("follow_up", "status"), [(False, "inconclusive"), (True, "fail")])
-def test_custom_code_gets_a_follow_up_on_request(tmp_path, processes, follow_up, status):
+@pytest.mark.parametrize(("follow_up", "status"), [(False, "inconclusive"), (None, "fail")])
+def test_custom_code_gets_a_follow_up_by_default(tmp_path, processes, follow_up, status):
     result = decmesh.run("hysteresis", set=LATE, follow_up=follow_up, processes=processes)
     saved = decmesh.load(result.save(tmp_path))
     assert (result.status, result.summary["status"], saved.status) == (status, status, status)
