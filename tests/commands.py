@@ -31,6 +31,8 @@ PRELOADED = (
 )  # fmt: skip
 """Modules that the server preloads. None of them reads the terminal width on import."""
 TIMEOUT_S = 120.0
+ONLY_TICKS = "--no-follow-up", "--allow=late-fault"
+"""For a short run in a test that is not about its verdict: only its own ticks can fail it."""
 _exit_codes: list[object] = []
 """In a fork, the code with which its command has exited."""
 

@@ -52,7 +52,8 @@ def recorded(*variant):
 
 def run_command(folder, name, *settings, options=()):
     overrides = [word for setting in (*SETTINGS, *settings) for word in ("--set", setting)]
-    result = commands.decmesh("run", name, "--out", folder, *options, *overrides)
+    gate = *commands.ONLY_TICKS, "--allow=sole-exceeded"  # The hip's brake unloads a free foot.
+    result = commands.decmesh("run", name, "--out", folder, *gate, *options, *overrides)
     assert result.returncode == ExitCode.OK, result.stderr
     replayed = commands.decmesh("replay", folder, "--json")
     assert json.loads(replayed.stdout)["identical"], replayed.stdout

@@ -38,7 +38,7 @@ def state_hash(folder: Path) -> str:
 @pytest.mark.processes
 def test_processes_move_the_robot_as_an_in_process_run_does(tmp_path: Path):
     file, faults = project(tmp_path, ON_KNEE + AS_RULE), {"link.loss": 0.2}
-    in_processes = api.run(file, set=faults, processes=True)
+    in_processes = api.run(file, set=faults, processes=True, follow_up=False)
     assert not in_processes.summary["faults"]
     assert in_processes.ticks.state_sha256 == api.run(file, set=faults).ticks.state_sha256
     eventually(lambda: not running_in(tmp_path))

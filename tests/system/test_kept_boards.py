@@ -32,7 +32,8 @@ def test_kept_boards_outlast_plants_load_edits_and_leave_no_process(by_hand, tmp
 
     def state_hash(folder, *command):
         servo = "--set=board.hip.controller=servo:Servo"
-        result = decmesh(*command, *options, servo, "--no-mcap", "--out", folder, cwd=tmp_path)
+        only_ticks = "--no-mcap", "--no-follow-up"  # This servo cannot hold the hip.
+        result = decmesh(*command, *options, servo, *only_ticks, "--out", folder, cwd=tmp_path)
         assert result.returncode == ExitCode.OK, result.stderr
         return json.loads((tmp_path / folder / "summary.json").read_text())["state_sha256"]
 

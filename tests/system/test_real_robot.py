@@ -15,7 +15,9 @@ REAL = "deploy/examples/real.toml"
 
 @needs_emulator
 def test_chips_in_processes_pass_replay_and_move_as_host_boards(tmp_path):
-    modes = {"chips": ["--set", "board.*.mcu.core=cortex-m4f"], "host": ["--twin"]}
+    """The host boards provide the follow-up, which takes minutes on chips."""
+    on_chips = "--set", "board.*.mcu.core=cortex-m4f", "--no-follow-up"
+    modes = {"chips": on_chips, "host": ["--twin"]}
     summaries = []
     for name, mode in modes.items():
         result = decmesh(

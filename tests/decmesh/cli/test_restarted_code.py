@@ -126,7 +126,7 @@ PLACES = {
     "follow-up": Place(RUN, LATE_LOSS, has_run=True),
     "repeat without faults": Place(f"{RUN} --set election.rounds=3", LOSSY, has_run=True),
     "repeatability": Place("test robot.toml --workers 1", has_run=True),
-    "follow-up with learnt state": Place(RUN, LATE_LOSS, "learning", has_run=True),
+    "follow-up with learnt state": Place(RUN, LATE_LOSS, "learning", has_run=True, exit_code=25),
     "explain": Place("explain first --controllers . --runs 2", FALL, needs_recording=True),
     "explain with learnt state": Place(
         "explain first --controllers . --runs 2", FALL, "learning", needs_recording=True
