@@ -49,23 +49,15 @@ def settings(name: str) -> list[str]:
     return [word for setting in SHORT[name] for word in ("--set", setting)]
 
 
-@pytest.mark.parametrize(
-    ("name", "code"),
-    [
-        # Its faults are so close together that the foot would tip.
-        pytest.param("storm", ExitCode.VIOLATED, marks=pytest.mark.core, id="storm"),
-        pytest.param("two-arms", ExitCode.INCONCLUSIVE, id="two-arms"),
-    ],
-)
-def test_s20_processes_and_twin_have_the_same_logical_hash(
-    tmp_path: Path, name: str, code: ExitCode
-) -> None:
+@pytest.mark.parametrize("name", [pytest.param("storm", marks=pytest.mark.core), "two-arms"])
+def test_s20_processes_and_twin_have_the_same_logical_hash(tmp_path: Path, name: str) -> None:
+    """The faults of these short runs are so close together that the foot would tip."""
     digests = set()
     for mode in ([], ["--twin"]):
         folder = str(tmp_path / f"run{len(mode)}")
         options = *settings(name), *mode, "--no-follow-up", "--out", folder, "--json"
         result = decmesh("run", name, *options)
-        assert result.returncode == code, result.stderr
+        assert result.returncode == ExitCode.VIOLATED, result.stderr
         digests.add(json.loads(result.stdout)["logical_sha256"])
         check(read_spool_of(Path(folder)))
         replay = decmesh("replay", folder)

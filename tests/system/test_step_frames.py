@@ -38,7 +38,8 @@ def test_processes_match_the_in_process_run_and_replay_verifies_the_code(tmp_pat
     (code / "board.c").write_text(BOARD)
     (tmp_path / "robot.toml").write_text(ROBOT)
     changes = ["board.*.source=code/board.c", "link.loss=0.1", "link.jitter_ms=2"]
-    options = [word for change in changes for word in ("--set", change)] + [*ONLY_TICKS]
+    options = [word for change in changes for word in ("--set", change)]
+    options += [*ONLY_TICKS, "--allow=bus-overload"]  # The boards send more than the bus carries.
     hashes = []
     for name, mode in (("processes", []), ("twin", ["--twin"])):
         run = decmesh("run", "robot.toml", *options, *mode, "--out", name, cwd=tmp_path)
