@@ -79,7 +79,8 @@ def _brief_rows(totals: ElectionTotals) -> Rows:
     text = totals.omission or outcome_text(consensus["epochs"], totals.failed)
     if latency := consensus.get("latency_ms"):
         rounds = counted(max(agreed_by_rounds(consensus)), "round")
-        text += f"; agreed in at most {rounds}, {latency['max']:,.10g} ms"
+        time = "" if latency["max"] is None else f", {latency['max']:,.10g} ms"
+        text += f"; agreed in at most {rounds}{time}"
     yield "Consensus", text
     lines = [line for line in totals.leader_lines if not line.startswith(INDENT)]
     yield from labelled(LEADERS, lines[1:] or lines)

@@ -4,8 +4,9 @@ from collections import Counter
 from math import isnan
 from typing import Any
 
-from decmesh.metrics.network.consensus_summary import counted_percentiles
+from decmesh.metrics.network.consensus_summary import counted_percentiles, with_failures
 from decmesh.metrics.posture.indices import NEVER, count_elections
+from decmesh.metrics.summary import finite_json
 from decmesh.recording.epochs import Epochs
 from decmesh.tabular.columns import Floats
 from protocol.robot.scenario import ElectionSettings
@@ -31,11 +32,15 @@ class ElectionTally:
         self._contested_ms.update(ms for ms in contested_ms.tolist() if not isnan(ms))
         self.failed += int(completed.failed(election).sum())
 
-    def figures(self) -> dict[str, Any]:
-        """Return the totals, under the keys that `summary.json` has in `consensus`."""
+    def figures(self, due_epochs: int = 0) -> dict[str, Any]:
+        """Return the totals, under the keys that `summary.json` has in `consensus`.
+
+        `due_epochs` includes the epochs without a board.
+        """
+        failures = max(due_epochs, self._totals["epochs"]) - self._latencies_ms.total()
         return {
             **self._totals,
             "rounds_to_agreement": {**self._rounds},
-            "latency_ms": counted_percentiles(self._latencies_ms),
+            "latency_ms": finite_json(with_failures(self._latencies_ms, failures)),
             "contested_latency_ms": counted_percentiles(self._contested_ms),
         }

@@ -20,18 +20,19 @@ def cases_in(path):
     return list(ET.parse(path).iter("testcase"))  # noqa: S314 - written by the test
 
 
-@pytest.mark.parametrize("allowed", [None, ["fall", "divergence"]])
+@pytest.mark.parametrize("strict", [False, True])
 @pytest.mark.parametrize(
     ("row", "failed"),
     [
         ({"ending": "complete", "verdicts": ""}, []),
-        ({"ending": "fell", "verdicts": "fall"}, ["complete"]),
-        ({"ending": "diverged", "verdicts": "divergence"}, ["complete"]),
+        ({"ending": "fell", "verdicts": "fall"}, ["complete", "verdict"]),
+        ({"ending": "diverged", "verdicts": "divergence"}, ["complete", "verdict"]),
         ({"ending": "failed", "failure": "invalid"}, ["no error"]),
     ],
 )
-def test_only_a_complete_run_of_a_study_passes(row, failed, allowed):
-    cases = row_cases([row], [], allowed)
+def test_only_a_complete_run_of_a_study_passes(row, failed, strict):
+    facts = {"status": "fail" if failed else "pass", "evidence": {"allow": ["fall", "divergence"]}}
+    cases = row_cases([row | facts], [], strict=strict)
     assert [case.name for case in cases if case.outcome == "failure"] == failed
 
 
@@ -51,8 +52,10 @@ def test_no_requirement_passes_in_an_interrupted_run(ending, outcome):
 def test_a_collapse_fails_for_each_seed_of_a_study_without_vary(tmp_path, seeds):
     weak = "--set=run.duration_s=0.7", "--set=board.hip.servo.torque_limit_nm=1"
     options = f"--seeds={seeds}", "--measure=energy_j", "--workers=1", "--junit=study.xml"
-    assert decmesh("study", "paper", *weak, *options, cwd=tmp_path).returncode == 0
+    assert decmesh("study", "paper", *weak, *options, cwd=tmp_path).returncode == 24
     failed = [case for case in cases_in(tmp_path / "study.xml") if case.findall("failure")]
+    assert [case.get("name") for case in failed] == ["complete", "verdict"] * seeds
+    failed = failed[::2]
     assert [case.get("classname") for case in failed] == ["run.seed=1", "run.seed=2"][:seeds]
     assert all("Warning: fall" in case.findtext("system-out") for case in failed)
 

@@ -9,7 +9,7 @@ import numpy as np
 from decmesh.metrics.network.election_latency import ElectionLatency, PlantWaiting
 from decmesh.metrics.network.latency import spread
 from decmesh.metrics.network.time_to_leader import TimeToLeader
-from decmesh.tabular.columns import Floats, Integers
+from decmesh.tabular.columns import Flags, Floats, Integers
 from decmesh.tabular.percentiles import histogram_percentiles
 
 Percentiles = dict[str, float]
@@ -20,8 +20,9 @@ class LatencySummary(NamedTuple):
     """Each value has p50, p99 and max over the elections, or is None if no election has one."""
 
     latency_ms: Percentiles | None
-    """Simulated time to agreement: p50, p99 and max over the elections that reached it; None if
-    none did. The following keys have the same form."""
+    """Simulated time to agreement: p50, p99 and max; None if no election reached it. An election
+    without a result and an epoch without a board rank as infinite, which JSON has as null. The
+    next three keys have the same form."""
     decision_ms: Percentiles | None
     """Simulated time from the start of an election until its last member had decided."""
     wall_latency_ms: Percentiles | None
@@ -34,7 +35,7 @@ class LatencySummary(NamedTuple):
     """Total size of those frames; None in a wireless election, which is analogue. With spare links,
     as in a healthy ring; `decmesh log --frames --json` has the true sizes."""
     elections_covered: dict[str, int]
-    """For each of the six keys above, the number of elections that its percentiles cover."""
+    """For each of the six keys above, the number of elections that have a finite value."""
     wall_latency_halted: int
     """Elections that `wall_latency_ms` omits, because the plant paused or waited for a process to
     start or end before they agreed."""
@@ -43,9 +44,9 @@ class LatencySummary(NamedTuple):
     wall_paced: bool
     """Whether the wall-clock times of a lockstep run include waiting for its pace."""
     contested_latency_ms: Percentiles | None
-    """`latency_ms` without the epochs that began in agreement, which take 0 rounds."""
+    """The time to agreement of only those elections that needed a round and reached it."""
     contested_wall_latency_ms: Percentiles | None
-    """`wall_latency_ms` without those epochs."""
+    """The same in wall-clock time."""
 
     def percentiles(self, key: str) -> Percentiles | None:
         """Return the percentiles of a key of `elections_covered`."""
@@ -69,22 +70,21 @@ class LeaderSummary(NamedTuple):
 
 
 def latency_summary(
-    latency: ElectionLatency, rounds: Integers, waiting: PlantWaiting
+    latency: ElectionLatency, rounds: Integers, waiting: PlantWaiting, due_epochs: int
 ) -> LatencySummary:
     """Return the percentiles of a run's elections, whose rounds to agreement are `rounds`."""
-    columns = {
-        "latency_ms": latency.agreement_ms,
-        "decision_ms": latency.decision_ms,
-        "wall_latency_ms": latency.wall_agreement_ms,
-        "wall_decision_ms": latency.wall_decision_ms,
-        "messages_per_election": latency.messages,
-        "bytes_per_election": latency.bytes,
+    no_agreement, no_decision = np.isnan(latency.agreement_ms), np.isnan(latency.decision_ms)
+    times = {
+        "latency_ms": (latency.agreement_ms, no_agreement),
+        "decision_ms": (latency.decision_ms, no_decision),
+        "wall_latency_ms": (latency.wall_agreement_ms, no_agreement),
+        "wall_decision_ms": (latency.wall_decision_ms, no_decision),
     }
+    traffic = {"messages_per_election": latency.messages, "bytes_per_election": latency.bytes}
+    columns = {key: values for key, (values, _) in times.items()} | traffic
     return LatencySummary(
-        **{
-            key: _percentiles(values, float if key.endswith("_ms") else int)
-            for key, values in columns.items()
-        },
+        **{key: ranked_percentiles(*each, due_epochs) for key, each in times.items()},
+        **{key: _percentiles(values, int) for key, values in traffic.items()},
         elections_covered={key: int(np.isfinite(values).sum()) for key, values in columns.items()},
         wall_latency_halted=waiting.agreements,
         wall_decision_halted=waiting.decisions,
@@ -108,6 +108,23 @@ def leader_summary(
     highest = counted_percentiles(exact + Counter({inf: bounded.total()}))
     bounds = {name: highest[name] > lowest[name] for name in lowest} if lowest and highest else None
     return LeaderSummary(lowest, bounds, exact.total() + bounded.total(), bounded.total())
+
+
+def ranked_percentiles(
+    values: Floats | Integers, failed: Flags, due_epochs: int
+) -> Percentiles | None:
+    """Rank the failed elections and the epochs without one as infinite; None without any value.
+
+    A value is NaN if it was not measured.
+    """
+    measured = values[~failed & ~np.isnan(values)]
+    counts = Counter[float](measured.tolist())
+    return with_failures(counts, int(failed.sum()) + max(due_epochs - len(values), 0))
+
+
+def with_failures(counts: Counter[float], failures: int) -> Percentiles | None:
+    """Return the percentiles of a histogram and some infinite values; None if it is empty."""
+    return counted_percentiles(counts + Counter({inf: failures})) if counts else None
 
 
 def counted_percentiles(counts: Counter[float]) -> Percentiles | None:

@@ -11,7 +11,7 @@ runs, include a fall, lack an outage or are lower bounds have the same marks as 
 """
 
 from collections.abc import Sequence
-from math import ceil, isnan, nan
+from math import ceil, inf, isfinite, isnan, nan
 from pathlib import Path
 from statistics import fmean, median
 from typing import Any
@@ -80,7 +80,7 @@ FALLS = "fell"
 BINS, BIN_RUNS_MIN = 6, 5
 """For the fall rate, sampled runs are pooled: the most bins, and the fewest runs per bin."""
 NOTE_IN, NOTE_SIZE = 0.14, 6.5
-HIDDEN_VIOLATION, OMITS_ELECTIONS = "!", "§"
+HIDDEN_VIOLATION, INFINITE = "!", "∞"
 NO_VALUE = "_nolegend_"
 """Label of the crosses that stand for points without a value."""
 MARKS = {
@@ -88,8 +88,8 @@ MARKS = {
     FALLEN: "includes a fall",
     LOWER_BOUND: "lower bound",
     MISSED_OUTAGE: "outage missed",
-    OMITS_ELECTIONS: "omits failed elections",
-    HIDDEN_VIOLATION: "violates the requirement, which also counts failures and the follow-up",
+    INFINITE: "infinite, because elections failed",
+    HIDDEN_VIOLATION: "violates the requirement, which also counts the follow-up",
 }
 
 
@@ -208,7 +208,7 @@ def _line_figure(
         if not has_bars and measure_label(name).unit != PERCENT:
             _limit_zoom(axes)
         _scale_values(axes, rows, name)
-        _label_values(axes, rows, name)
+        _label_values(axes, name)
     for axes in panels[len(measured) :]:
         axes.remove()
     if series:
@@ -234,21 +234,18 @@ def _add_series_legend(figure: Figure, series: KeyScale) -> None:
     add_legend(figure, handles, labels, loc="outside upper center", ncols=columns, title=title)
 
 
-def _label_values(axes: Axes, rows: Sequence[Row], name: str) -> None:
+def _label_values(axes: Axes, name: str) -> None:
     has_bars = any(line.get_marker() == "_" for line in axes.lines)  # The caps of `draw_range`.
     label = TITLE if has_bars and measure_of(name).kind is Kind.FALL else str(measure_label(name))
     axes.set_ylabel(folded(label, STYLE["axes.labelsize"], Y_LABEL_IN))
-    total = group_of(rows, [name])
-    if name in total.elections_covered and total.elections:
-        covered = f"{total.elections_covered[name]:,} of {total.elections:,} elections"
-        axes.set_title(covered, loc="left", size=NOTE_SIZE)
 
 
 def _scale_values(axes: Axes, rows: Sequence[Row], name: str) -> None:
     """Format the vertical axis of a finished panel, and draw the limits on its measure."""
-    if not _with_value(rows, name):
+    if not any(isfinite(row[name]) for row in _with_value(rows, name)):
         axes.set_yticks([])
-        axes.text(0.5, 0.5, "undefined", ha="center", transform=axes.transAxes)
+        text = "infinite" if _with_value(rows, name) else "undefined"
+        axes.text(0.5, 0.5, text, ha="center", transform=axes.transAxes)
         return
     if (label := measure_label(name)).unit == PERCENT:
         label.format_ticks(axes.yaxis)
@@ -269,15 +266,23 @@ def _with_value(rows: Sequence[Row], name: str) -> list[Row]:
 
 
 def _failure_marks(rows: Sequence[Row], name: str) -> str:
-    """Mark the failed elections and the violations that the drawn value does not show."""
-    group = group_of(rows, [name])
-    is_partial = group.elections_covered.get(name, group.elections) < group.elections
+    """Mark the violations that the drawn value does not show."""
     is_hidden = any(
         not result.met and Requirement(name, result.operator, result.limit).is_met_by(row[name])
         for row in _with_value(rows, name)
         for result in _results([row], name)
     )
-    return OMITS_ELECTIONS * is_partial + HIDDEN_VIOLATION * is_hidden
+    return HIDDEN_VIOLATION * is_hidden
+
+
+def _mark(axes: Axes, place: float, value: float, text: str, colour: Any) -> None:
+    """Write the marks of a point. An infinite value is a mark at the top of the panel."""
+    if value < inf:
+        mark_point(axes, place, value, text, colour)
+        return
+    axes.update_datalim([(place, 0.0)], updatey=False)
+    top = axes.get_xaxis_transform()
+    axes.text(place, 1.0, INFINITE + text, color=colour, ha="center", va="top", transform=top)
 
 
 def _fall_line(axes: Axes, x: KeyScale, rows: Sequence[Row], **line_style: Any) -> None:
@@ -306,12 +311,13 @@ def _line(axes: Axes, x: KeyScale, rows: Sequence[Row], name: str, **line_style:
         if spread is None:
             continue
         defined = _with_value(runs, name)
-        if ends := mean_interval(defined, name):
+        if len(defined) > 1:
             values = [row[name] for row in defined]
             axes.plot([place] * len(values), values, color=line_style["color"], **SEED_DOTS)
+        if ends := mean_interval(defined, name):
             draw_range(axes, place, ends, line_style)
         text = LOWER_BOUND * spread.lower_bound + marks(group, name) + _failure_marks(runs, name)
-        mark_point(axes, place, spread.mean, text, line_style["color"])
+        _mark(axes, place, spread.mean, text, line_style["color"])
     axes.plot(places, means, **line_style)
     _crosses(axes, [place for place, mean in zip(places, means, strict=True) if isnan(mean)])
 
@@ -336,7 +342,7 @@ def _scatter_figure(
         x.label(axes, WIDTH_IN / len(shown) - Y_AXIS_IN)
         _scale_values(axes, rows, name)
         if i % len(shown) == 0:
-            _label_values(axes, rows, name)
+            _label_values(axes, name)
     return figure
 
 
@@ -362,7 +368,7 @@ def _dots(axes: Axes, x: KeyScale, rows: Sequence[Row], name: str, *, faint: boo
         is_marked = row["ending"] == FELL or misses_outage(row, name)
         text = bound + marks(group_of([row], [name]), name) if is_marked else bound
         text += _failure_marks([row], name)
-        mark_point(axes, x.at(row[x.key]), row[name], text, dots["color"])
+        _mark(axes, x.at(row[x.key]), row[name], text, dots["color"])
     _crosses(axes, [x.at(row[x.key]) for row in rows if not is_valid(row) or row.get(name) is None])
 
 

@@ -26,7 +26,6 @@ import numpy as np
 import scipy  # Submodules load on first use; most studies optimise nothing.
 
 from decmesh.metrics.judging import gates
-from decmesh.metrics.judging.judgement import Gate
 from decmesh.metrics.judging.kinds import Category
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import violations
@@ -43,7 +42,7 @@ from decmesh.studies.study.requirements import (
     results_in,
     with_later_fall_allowed,
 )
-from decmesh.studies.study.row_judgement import row_judgement
+from decmesh.studies.study.row_judgement import row_gate, row_judgement
 from decmesh.studies.study.task import Row
 from plant_server.session.record import COMPLETE
 
@@ -51,6 +50,8 @@ CANDIDATES_PER_KEY = 5
 """Candidates per generation, for each varied key."""
 NEVER, FELL, FAILED = 1e6, 2e6, 3e6
 """The least cost of a disqualified run, and upper bounds for one that falls or fails."""
+UNBOUNDED = NEVER - 1.0
+"""The cost of a solution whose measure is infinite."""
 VIOLATION_MAX = 5e5
 """The most that violated requirements add to `NEVER`."""
 TIER_STEP = 10 * FAILED
@@ -87,17 +88,19 @@ class Rank(NamedTuple):
 class _Objective:
     """The ranks of candidates as the single numbers that SciPy minimises, its "energies"."""
 
-    def __init__(self, measure: str, gate: Gate) -> None:
-        self._measure, self._gate = measure, gate
+    def __init__(self, measure: str) -> None:
+        self._measure = measure
         self._ranks: dict[float, Rank] = {}
         self._mean_costs: dict[tuple[str, ...], float] = {}
 
     def energy(self, point: Point, runs: Sequence[Row]) -> float:
         """Rank a candidate, and return its energy."""
-        place = rank(runs, self._measure, self._gate)
+        place = rank(runs, self._measure)
         energy = place.tier * TIER_STEP + place.cost
         self._ranks[energy] = place
-        self._mean_costs[tuple(point.values())] = mean_cost(runs, self._measure, self._gate)
+        is_solved = is_solution(runs, self._measure)
+        costs = (row[self._measure] if is_solved else cost(row, self._measure) for row in runs)
+        self._mean_costs[tuple(point.values())] = sum(costs) / len(runs)
         return energy
 
     def mean_cost_at(self, point: Point) -> float:
@@ -122,7 +125,6 @@ def minimise(
     candidates: int,
     seed: int,
     constrained: bool = False,
-    gate: Gate = gates.SOLUTION,
 ) -> tuple[Point, float]:
     """Return the point that minimises a measure, and its cost, using about `candidates` points.
 
@@ -140,7 +142,7 @@ def minimise(
             for member in population
         ]
 
-    objective = _Objective(measure, gate)
+    objective = _Objective(measure)
 
     def energies(_function: object, population: Iterable[Sequence[float]]) -> list[float]:
         generation = points(population)
@@ -168,24 +170,24 @@ def minimise(
     return best, objective.mean_cost_at(best)
 
 
-def rank(runs: Sequence[Row], measure: str, gate: Gate = gates.SOLUTION) -> Rank:
+def rank(runs: Sequence[Row], measure: str) -> Rank:
     """Rank a candidate by the runs of its seeds."""
     if measure in OUTAGE_CAVEATS:
-        return _outage_rank(runs, measure, gate)
-    if is_solution(runs, measure, gate):
+        return _outage_rank(runs, measure)
+    if is_solution(runs, measure):
         return _solution_rank(Tier.ORDINARY, runs, measure)
     tier = Tier.EXCLUDED if measure_of(measure).can_be_infinite else Tier.ORDINARY
-    return Rank(tier, mean_cost(runs, measure, gate))
+    return Rank(tier, mean_cost(runs, measure))
 
 
-def _outage_rank(runs: Sequence[Row], measure: str, gate: Gate) -> Rank:
-    mean = mean_cost(runs, measure, gate)
+def _outage_rank(runs: Sequence[Row], measure: str) -> Rank:
+    mean = mean_cost(runs, measure)
     if not (valid := list(filter(is_valid, runs))):
         return Rank(Tier.INVALID, mean)
     measured = [row for row in valid if row[measure] or not misses_outage(row, measure)]
     if not measured:
         return Rank(Tier.NO_OUTAGE, mean)
-    if not is_solution(runs, measure, gate):
+    if not is_solution(runs, measure):
         return Rank(Tier.EXCLUDED, mean)
     if any(misses_outage(row, measure) for row in runs):
         return _solution_rank(Tier.SOME_OUTAGES, measured, measure)
@@ -216,29 +218,30 @@ def _failed_share(row: Row, measure: str) -> float:
     return float(sum(row[with_side(side, name)] for name in ("none_enabled", "several_enabled")))
 
 
-def is_solution(runs: Sequence[Row], measure: str, gate: Gate = gates.SOLUTION) -> bool:
+def is_solution(runs: Sequence[Row], measure: str) -> bool:
     """Return whether no run of a candidate is disqualified."""
-    return all(cost(row, measure, gate) < NEVER for row in runs)
+    return all(cost(row, measure) < NEVER for row in runs)
 
 
-def mean_cost(runs: Sequence[Row], measure: str, gate: Gate = gates.SOLUTION) -> float:
+def mean_cost(runs: Sequence[Row], measure: str) -> float:
     """Return the mean `cost` of some runs."""
-    return sum(cost(row, measure, gate) for row in runs) / len(runs)
+    return sum(cost(row, measure) for row in runs) / len(runs)
 
 
-def cost(row: Row, measure: str, gate: Gate = gates.SOLUTION) -> float:
+def cost(row: Row, measure: str) -> float:
     """Return the measure of a run, or at least `NEVER` if the run is not a solution."""
     status = status_in(row)
     if status.ending == COMPLETE:
         value: float | None = row[measure]
-        row = with_later_fall_allowed(row)  # The `gate` rejects it, as any other later failure.
+        row = with_later_fall_allowed(row)  # `SOLUTION` rejects it, as any other later failure.
         judgement, results = row_judgement(row), results_in(row)
         infeasible = {reason.category for reason in judgement.counted(gates.FEASIBLE)}
-        if value is None or row["chatter_nm"] or infeasible - {Category.VIOLATION}:
+        has_no_result = (count := covered_by(measure)) is not None and not row[count]
+        if value is None or has_no_result or row["chatter_nm"] or infeasible - {Category.VIOLATION}:
             return NEVER + VIOLATION_MAX * bool(results)
         if violated := violations(results):
             return NEVER + VIOLATION_MAX * sum(map(_severity, violated)) / len(results)
-        return NEVER if judgement.counted(gate) else value
+        return NEVER if judgement.counted(row_gate(row, gates.SOLUTION)) else min(value, UNBOUNDED)
     return FELL - row["ended_s"] if status.failure is None else FAILED
 
 

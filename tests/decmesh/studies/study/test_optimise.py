@@ -2,6 +2,7 @@
 
 import csv
 import json
+from math import inf
 
 import pytest
 
@@ -23,14 +24,15 @@ def test_candidates_rank_by_required_value_and_then_by_failures(measure):
         counts = {"epochs": 30, "latency_elections": 30 - failed}
         shares = {"none_enabled": 0.0, "several_enabled": failed / 30}
         ranked = {RANKED_VALUES: {measure: required}}
+        value = value if measure == "leader_p99_ms" else required
         return row(value, ending=ending, measure=measure) | counts | shares | ranked
 
     best_first = [
         [run(5, 5, 0)],
         [run(4, 6, 10)],
-        [run(1, 1, 0), run(3, None, 20)],
-        [run(3, None, 16)],
-        [run(2, None, 23)],
+        [run(1, 1, 0), run(3, inf, 20)],
+        [run(3, inf, 16)],
+        [run(2, inf, 23)],
         [run(1, 1, 0), run(1, 1, 0, "fell")],
     ]
     ranks = [rank(runs, measure) for runs in best_first]

@@ -1,8 +1,7 @@
-"""Fractions of elections as requirements see them: with the epochs that an outage left empty.
+"""The epochs that an outage left without any board, which count against a fraction of elections.
 
-An epoch without any board holds no election, so the stored measures omit it. A requirement counts
-it as an election without agreement and without a winner, wherever that makes the value worse. So an
-outage never dilutes the elections with several winners.
+Such an epoch counts as an election without agreement and without a winner, wherever that makes the
+value worse. So an outage never dilutes the elections with several winners.
 
 The epochs in which the boards start up again belong to the outage. Epochs that are empty without an
 outage do not count, because healthy firmware may begin to report its elections late.
@@ -11,28 +10,18 @@ outage do not count, because healthy firmware may begin to report its elections 
 import numpy as np
 
 from decmesh.metrics.judging.lasting_faults import electing_outages
-from decmesh.metrics.measures.names import measure_of
-from decmesh.metrics.measures.record import ElectionFraction
-from decmesh.metrics.measures.values import worse_value
-from decmesh.metrics.posture.indices import NEVER
+from decmesh.metrics.posture.indices import NEVER, Elections
 from decmesh.metrics.run_metrics import RunMetrics
 
-OUTAGE_NOTE = ", counting the epochs in which an outage left no board"
 
-
-def fraction_with_outages(run: RunMetrics, name: str) -> float | None:
-    """Return a fraction of the elections of a planar robot or a leg; None if it had none."""
-    fraction, held = measure_of(name).formula, run.elections
-    assert isinstance(fraction, ElectionFraction)
-    if held is None:
-        return None
+def due_elections(run: RunMetrics, held: Elections) -> Elections:
+    """Add the `outage_epochs` of a planar robot or a leg to the elections that it held."""
     empty, rounds = outage_epochs(run), held.rounds_to_agreement
-    due = held._replace(
+    return held._replace(
         epochs=held.epochs + empty,
         enabled_0=held.enabled_0 + empty,
         rounds_to_agreement=rounds | {NEVER: rounds[NEVER] + empty},
     )
-    return worse_value(name, [fraction.of(held), fraction.of(due)])
 
 
 def outage_epochs(run: RunMetrics) -> int:
