@@ -129,7 +129,7 @@ def test_a_board_that_is_always_late_prevents_agreement():
     late_s = [tick / 1000 for tick in range(250)]
     run = recordings.run("paper", "run.duration_s=0.25", f"board.ankle.clock.overrun_at_s={late_s}")
     assert RunAnalysis(run).measure("agreed") == 0.0
-    assert RunAnalysis(run).measure("decision_max_ms") is None
+    assert RunAnalysis(run).measure("decision_max_ms") == float("inf")
 
 
 def test_the_decision_does_not_wait_for_a_board_that_never_decides():
