@@ -100,6 +100,10 @@ class _Analysis(RunAnalysis):
     def unshared_follow_up(self) -> FollowUp | None:
         return super().follow_up
 
+    @property
+    def may_follow(self) -> bool:
+        return super().may_follow and self._policy is not FollowUpPolicy.NEVER
+
     def _repeated_in_lockstep(self) -> LockstepRepeat | None:
         repeat = super()._repeated_in_lockstep
         is_needed = self.lockstep_repeat is None and self._policy is FollowUpPolicy.TEST

@@ -42,6 +42,7 @@ def test_each_channel_has_the_load_of_its_line(scenario, settings, count, tmp_pa
         folder = written(tmp_path / "board", "--legs=2")
         scenario, dbc = folder / "robot.toml", folder / "board.dbc"
     options = [f"--set={setting}" for setting in (*settings, f"run.duration_s={DURATION_S}")]
+    options.append("--no-follow-up")  # With its background load, a line fails later elections.
     printed = " ".join(cli("run", scenario, "--twin", *options, "--out", run).output.split())
     cli("export", run, "--to=candump", "--out", export)
     lines = json.loads((run / "summary.json").read_text())["bus"]["lines"]
