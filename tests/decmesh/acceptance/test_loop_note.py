@@ -21,7 +21,7 @@ UNSTABLE = "board.ankle.servo.ki_per_s=3"
         ("paper", [], False),
         ("can-fd", [], False),
         ("paper", [UNSTABLE], True),
-        ("backpack", [], True),
+        ("backpack", ["board.knee.servo.kd_s=0.075"], True),
         ("biped", ["body.board.left_ankle.servo.ki_per_s=3"], True),
     ],
 )

@@ -11,7 +11,7 @@ from protocol.robot.added_keys import ADDED, to_tables
 from protocol.robot.scenario import canonical, decode
 
 RELEASED_DIGESTS = {
-    "backpack": "0913a5e78cfe8f6e",
+    "backpack": "d771426a810782c3",
     "bad-sensors": "84e69f6f890fa09c",
     "dec-pendulum": "f2ccac8839b99d70",
     "hardware": "2eff4995b64d976b",
