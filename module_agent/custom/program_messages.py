@@ -13,7 +13,7 @@ from msgspec import Meta, Struct
 
 from module_agent.custom.validation import PAYLOAD_MAX
 from module_agent.firmware.config import BoardConfig
-from module_agent.firmware.control.servo import effective_gains
+from module_agent.firmware.control.gains import effective_gains
 from module_agent.firmware.controller import Candidate, Round, ServoInput, Vote
 from module_agent.firmware.election.protocols import NodeConfig
 from module_agent.firmware.sensing.body_view import AngleAndRate

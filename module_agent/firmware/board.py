@@ -22,6 +22,7 @@ from typing import NamedTuple, assert_never
 
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.control.error import CONTROLLED_VARIABLES, ErrorSource
+from module_agent.firmware.control.gains import GainSchedule
 from module_agent.firmware.controller import Controller, FaultError, ServoInput
 from module_agent.firmware.diagnostics import Diagnostics
 from module_agent.firmware.election.epochs import Election, NoElection, ReceivedGossip
@@ -77,6 +78,7 @@ class Board(Firmware):
         self.voter = parts.voter
         self.error_source = parts.error_source
         self.servo = parts.servo
+        self._gain_schedule = GainSchedule(config.gains, config.arithmetic)
         self.output_filters = parts.output_filters
         self.writer = parts.writer
         self.diagnostics = parts.diagnostics
@@ -174,6 +176,7 @@ class Board(Firmware):
             body=body,
             state=self._quality,
             observation=observation,
+            gain_schedule=self._gain_schedule,
         )
         try:
             return self.servo.torque_nm(seen)

@@ -93,7 +93,7 @@ def test_explain_follows_up_by_the_stored_rules(spool, tmp_path):
 
 def test_a_run_that_names_no_rules_is_followed_up_by_the_first():
     recording = read_recording(STORED / "b96ceff" / "lockstep")
-    follow_up = RunAnalysis(recording, follow_up=FollowUpPolicy.BUILT_IN).follow_up
+    follow_up = RunAnalysis(recording, follow_up=FollowUpPolicy.TEST).follow_up
     assert follow_up.obstacle is None
     assert follow_up.simulated_s > 0
 

@@ -3,6 +3,7 @@
 import re
 from pathlib import Path
 from textwrap import indent
+from typing import Any
 
 import numpy as np
 import pytest
@@ -11,7 +12,6 @@ import decmesh
 from decmesh import State
 from protocol.edits import BACKEND_VARIABLE, LOOP_VARIABLE
 from tests.backends import on_both_backends
-from tests.commands import decmesh as run_command
 from tests.docs.documents import CHAPTERS, FENCE, ROOT, section, text_of
 from tests.module_agent.step.projects import needs_compiler
 
@@ -21,8 +21,6 @@ PAGE = CHAPTERS / "reference/custom-code.md"
 JOINTS = "ankle", "knee", "hip"
 GAINS = "kp_nm_rad", "kd_nm_s_rad", "ki_nm_rad_s", "gravity_nm_rad"
 PYTHON_LAW = """
-from math import atan2, hypot
-
 from decmesh import record
 
 
@@ -31,14 +29,12 @@ class Law:
         self.config = config
 
     def torque_nm(self, seen):
-{lines}
         record("state", int(seen.state))
         record("enabled", seen.enabled)
-        record("configured_kp", self.config.gains.kp_nm_rad)
+        record("configured_kp", self.config.gains.g_servo * self.config.gains.kp_nm_rad)
         for name in {names}:
-            record(name, locals()[name])
-        weight_nm = gravity_nm_rad * atan2(seen.body.supported.x_m, seen.body.supported.y_m)
-        return -(weight_nm + kp_nm_rad * seen.error_rad + kd_nm_s_rad * seen.rate_rad_s)
+            record(name, getattr(seen.gains, name))
+{lines}
 """
 PROGRAM = """
 import json
@@ -74,6 +70,7 @@ LAWS = {
     "c": {"controller": "servo.c:torque_nm"},
     "json": {"controller": "program:Program", "board.*.params.command": "{python} agent.py"},
 }
+EARLY_LOAD = {"event.0.at_s": 0.05}
 FAULTS = [
     {"at_s": 0.05, "do": "cut", "link": "knee-hip", "duration_s": 0.1},
     {"at_s": 0.3, "do": "sensor", "joint": "knee", "fault": "off", "duration_s": 0.05},
@@ -125,19 +122,30 @@ def test_the_json_message_and_the_header_list_the_same_states() -> None:
 @pytest.mark.parametrize(
     ("body", "settings"),
     [
-        ("new.toml", {}),
-        ("new.toml", {"board.*.servo.g_servo": 0.9, "board.knee.servo.kp_nm_rad": 300.0}),
+        ("backpack", EARLY_LOAD),
+        (
+            "backpack",
+            EARLY_LOAD | {"board.*.servo.g_servo": 0.9, "board.knee.servo.kp_nm_rad": 300.0},
+        ),
         ("paper", {}),
         ("paper", {"board.*.servo.g_servo": 0.9, "board.hip.servo.load_stiffness_nm_rad": 60.0}),
     ],
 )
-def test_the_lines_give_the_gains_of_a_json_program(body: str, settings: dict[str, float]) -> None:
-    if body == "new.toml":
-        assert run_command("new", "--out", body, cwd=Path.cwd()).returncode == 0
+@on_both_backends
+def test_a_python_law_gets_the_gains_of_a_json_program(
+    body: str, settings: dict[str, Any], backend: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv(BACKEND_VARIABLE, backend)
+    monkeypatch.setenv(LOOP_VARIABLE, backend)
     settings = {"run.duration_s": 0.1, **settings}
     python, program = (
         decmesh.run(body, set=LAWS[law] | settings).signals for law in ("python", "json")
     )
-    assert (python["ankle.configured_kp"][0] == 1.0) == (body == "new.toml")
     for name in (f"{joint}.{gain}" for joint in JOINTS for gain in GAINS):
-        np.testing.assert_allclose(python[name], program[name], rtol=1e-12, equal_nan=False)
+        np.testing.assert_allclose(python[name], program[name], rtol=0, equal_nan=False)
+    for joint in JOINTS:  # `backpack` starts upright.
+        configured, used = python[f"{joint}.configured_kp"], python[f"{joint}.kp_nm_rad"]
+        assert configured[20] == pytest.approx(used[20], rel=1e-4)
+        assert np.ptp(configured) == 0.0
+    if body == "backpack":
+        assert python["hip.kp_nm_rad"][-1] > 1.5 * python["hip.configured_kp"][-1]

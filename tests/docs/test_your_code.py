@@ -29,14 +29,10 @@ pytestmark = pytest.mark.slow
 GUIDE = CHAPTERS / "your-code.md"
 needs_node = pytest.mark.skipif(shutil.which("node") is None, reason="needs Node.js")
 BOARD_GAINS = """
-from module_agent.firmware.control.servo import feedback_scale
-
 class Servo:
-    def __init__(self, config): self.config = config
+    def __init__(self, config): pass
     def torque_nm(self, seen):
-        load, gains = seen.body.supported, self.config.gains
-        scale = feedback_scale(self.config, load)
-        kp, kd = scale * gains.kp_nm_rad, scale * gains.kd_nm_s_rad
+        load, kp, kd = seen.body.supported, seen.gains.kp_nm_rad, seen.gains.kd_nm_s_rad
         return -(load.mass_kg * 9.81 * load.x_m + kp * seen.error_rad + kd * seen.rate_rad_s)
 """
 ON_BOARD_GAINS = {"controller.knee": "board_gains:Servo"}

@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
 from module_agent.firmware.config import board_config
-from module_agent.firmware.control.servo import effective_gains
+from module_agent.firmware.control.gains import effective_gains
 from module_agent.firmware.sensing.kinematics import NO_MASS
 from plant_server.body.articulated import ShortChain
 from plant_server.body.body import Body

@@ -22,7 +22,7 @@ from module_agent.firmware.control.estimators import (
     TwoLags,
 )
 from module_agent.firmware.control.force_estimators import ContactEstimate, TranslationEstimate
-from module_agent.firmware.control.servo import load_stiffness_nm_rad
+from module_agent.firmware.control.gains import load_stiffness_nm_rad
 from module_agent.firmware.controller import Controller, ServoInput
 from protocol.robot.hardware import EstimatorSpec
 from protocol.robot.states import State

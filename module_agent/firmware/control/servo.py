@@ -13,54 +13,12 @@ Servo and motor share their torque and rate limits, because anti-windup must kno
 saturates.
 """
 
-from typing import NamedTuple
-
 from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.control.gains import feedback_scale, load_stiffness_nm_rad
 from module_agent.firmware.control.integral_leak import leak_rad
 from module_agent.firmware.controller import ServoInput
 from module_agent.firmware.sensing.kinematics import CarriedMass
-from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import GRAVITY_M_S2
-
-
-def load_stiffness_nm_rad(carried: CarriedMass, arithmetic: Arithmetic = LIBM) -> float:
-    """Return m g h, the toppling torque of gravity per radian of lean."""
-    return GRAVITY_M_S2 * carried.mass_kg * arithmetic.hypot(carried.x_m, carried.y_m)
-
-
-def feedback_scale(config: BoardConfig, carried: CarriedMass) -> float:
-    """Return the factor that turns the configured K_p, K_d and K_i into the effective ones."""
-    gains = config.gains
-    if gains.heard != "gains":
-        return gains.g_servo
-    return gains.g_servo * load_stiffness_nm_rad(carried, config.math)
-
-
-class EffectiveGains(NamedTuple):
-    """The gains of `Servo` in one tick, including G_servo, as custom control laws receive them."""
-
-    kp_nm_rad: float
-    kd_nm_s_rad: float
-    ki_nm_rad_s: float
-    gravity_nm_rad: float
-    """G_g, per radian of sway."""
-
-
-def effective_gains(config: BoardConfig, carried: CarriedMass) -> EffectiveGains:
-    """Return the gains that the built-in servo would use with this load."""
-    gains, scale = config.gains, feedback_scale(config, carried)
-    if gains.heard != "nothing":
-        load_nm_rad = load_stiffness_nm_rad(carried, config.math)
-    elif gains.load_stiffness_nm_rad is None:
-        load_nm_rad = gains.kp_nm_rad
-    else:
-        load_nm_rad = gains.load_stiffness_nm_rad
-    return EffectiveGains(
-        scale * gains.kp_nm_rad,
-        scale * gains.kd_nm_s_rad,
-        scale * gains.ki_nm_rad_s,
-        gains.gravity_weight * load_nm_rad,
-    )
 
 
 class Servo:

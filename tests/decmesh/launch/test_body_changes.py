@@ -8,7 +8,7 @@ import pytest
 from decmesh.launch.twin import Twin
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
-from module_agent.firmware.control.servo import load_stiffness_nm_rad
+from module_agent.firmware.control.gains import load_stiffness_nm_rad
 from protocol.robot.body_changes import Refit, Swap
 from protocol.robot.events import Admission, Plug, Scheduled
 from protocol.robot.hardware import Segment

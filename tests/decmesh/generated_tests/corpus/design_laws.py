@@ -20,20 +20,17 @@ class Pd:
     share = 1.0
 
     def __init__(self, config):
-        self.gains, self.tick_s = config.gains, config.tick_s
+        self.tick_s = config.tick_s
         self.limit_nm = config.gains.torque_limit_nm
 
     def torque_nm(self, seen):
         return self.limited_nm(self.wanted_nm(seen), seen)
 
     def wanted_nm(self, seen):
-        feedback = self.gains.kp_nm_rad * self.error_rad(seen)
-        feedback += self.gains.kd_nm_s_rad * self.rate_rad_s(seen)
-        return -(self.gravity_nm(seen) + self.scale(seen) * feedback)
-
-    def scale(self, seen):
-        is_relative = self.gains.heard == "gains"
-        return self.share * self.gains.g_servo * (self.load_nm_rad(seen) if is_relative else 1.0)
+        gains = seen.gains
+        feedback_nm = gains.kp_nm_rad * self.error_rad(seen)
+        feedback_nm += gains.kd_nm_s_rad * self.rate_rad_s(seen)
+        return -(self.gravity_nm(seen) + self.share * feedback_nm)
 
     def load_nm_rad(self, seen):
         load = seen.body.supported
@@ -91,7 +88,7 @@ class Pid(Pd):
     def torque_nm(self, seen):
         wanted_nm = self.wanted_nm(seen) - self.integral_nm
         torque_nm = self.limited_nm(wanted_nm, seen)
-        growth_nm_s = 0.5 * self.scale(seen) * self.gains.kp_nm_rad * seen.error_rad
+        growth_nm_s = 0.5 * self.share * seen.gains.kp_nm_rad * seen.error_rad
         self.integral_nm += self.tick_s * (growth_nm_s + self.tracking_nm_s(wanted_nm - torque_nm))
         return torque_nm
 

@@ -1,6 +1,6 @@
 """Joint control laws: four correct ones, and mutants that each override one of their methods.
 
-Every law takes its gains from the board configuration, so it fits any joint of any body. The
+Every law takes its gains from the board, so it fits any joint of any body. The
 docstring of a mutant states its error.
 """
 
@@ -40,14 +40,12 @@ class _Joint:
         return self.gains.gravity_weight * weight_nm(self.load(seen))
 
     def feedback_nm(self, seen, error_rad, rate_rad_s, integral_rad_s=0.0):
-        gains = self.gains
-        scale = toppling_nm_rad(self.load(seen)) if gains.heard == "gains" else 1.0
-        terms = (
+        gains = seen._replace(body=seen.body._replace(supported=self.load(seen))).gains
+        return (
             gains.kp_nm_rad * error_rad
             + gains.kd_nm_s_rad * rate_rad_s
             + gains.ki_nm_rad_s * integral_rad_s
         )
-        return gains.g_servo * scale * terms
 
 
 class ClampedPid(_Joint):
