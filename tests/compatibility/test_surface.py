@@ -38,7 +38,8 @@ def scenario_keys():
 
 def forked_output(*arguments, cwd):
     process = commands.decmesh(*arguments, cwd=cwd)
-    assert process.returncode == 0, process.stderr
+    is_failing_run = arguments[:2] == ("run", "surface.toml")
+    assert process.returncode == (ExitCode.VIOLATED if is_failing_run else 0), process.stderr
     return process.stdout
 
 
