@@ -218,9 +218,9 @@ def _losses(table: NumberTable, column: int) -> list[float]:
 
 
 def _numbers(table: NumberTable, column: int, cells: Sequence[str]) -> list[float]:
-    """Parse `cells` in place of a column."""
+    """Parse `cells` in place of a column. The other columns can decide the decimal mark."""
     rows = [
-        TableRow(row.line, [*[""] * column, cell])
+        TableRow(row.line, [*map(row.cell, range(column)), cell, *row.cells[column + 1 :]])
         for row, cell in zip(table.rows, cells, strict=True)
     ]
     (values,) = replace(table, rows=rows).numbers([column])
