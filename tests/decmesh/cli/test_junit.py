@@ -72,3 +72,13 @@ def test_junit_and_recover_list_the_warnings_of_a_run_that_passes(tmp_path):
     for verdict in verdicts:
         assert f"{verdict['kind']}: {verdict['message']}" in case.findtext("system-out")
         assert verdict["message"] in recovered.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["run paper --twin", "study paper --seeds 1 --workers 1"])
+@pytest.mark.parametrize("options", [[], ["--no-follow-up"]])
+def test_a_file_states_that_it_covers_only_the_run(tmp_path, command, options):
+    outputs = "--out", str(tmp_path / "out"), "--junit", str(tmp_path / "junit.xml")
+    result = decmesh(*command.split(), "--set", "run.duration_s=0.2", *outputs, *options)
+    assert result.returncode == 0
+    assert ("only the run" in (tmp_path / "junit.xml").read_text()) == bool(options)
