@@ -2,11 +2,11 @@
 
 The header or the first row of numbers determines the delimiter; lines above it are titles. Only
 the requested columns are parsed, and they share one decimal mark. A number such as 1,234 is
-rejected unless another one shows that the mark is not a thousands separator.
+rejected unless another one, in any column, shows that the mark is not a thousands separator.
 """
 
 import re
-from collections.abc import Container, Sequence
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass
 from itertools import islice, pairwise, zip_longest
 from math import isfinite
@@ -29,6 +29,7 @@ from decmesh.tabular.table_rows import (
 _NUMBER = re.compile(r"[+-]?(?:\d++(?:[.,]\d++|\.)?|[.,]\d++)(?:[eE][+-]?\d++)?")
 _GROUPED = re.compile(r"[+-]?[1-9]\d{0,2}([.,'\u2019\s])\d{3}(?:\1\d{3})*(?:(?!\1)[.,]\d+)?")
 _AMBIGUOUS = re.compile(r"[+-]?[1-9]\d{0,2}[.,]\d{3}")
+_DATE_OR_TIME = re.compile(r"\d++[-:/.]\d[\d\WTZ]*")
 _INDEX_NAME = re.compile(r"|unnamed_\d+|index|idx|id|no|nr|row|sample|frame")
 _LOOK_ALIKES = str.maketrans(
     "\u2010\u2011\u2012\u2013\u2212\uff0d\uff0b\uff0e", "------+.", "\u200b\u200e\u200f\u2060\ufeff"
@@ -71,23 +72,23 @@ class NumberTable:
         return [[float(text.replace(",", ".")) for text in texts[column]] for column in columns]
 
     def _check_decimal_mark(self, texts: dict[int, list[str]]) -> None:
-        certain = {
-            mark
-            for mark in ".,"
-            for cells in texts.values()
-            if any(mark in text and not _AMBIGUOUS.fullmatch(text) for text in cells)
-        }
-        if not certain and self.delimiter != ";":
-            certain = {"."}
-        for column, cells in texts.items():
-            for row, text in enumerate(cells):
-                if _AMBIGUOUS.fullmatch(text) and certain != {text[-4]}:
-                    raise self.error(
-                        row,
-                        column,
-                        f"is ambiguous; write {text[:-4]}{text[-3:]} or {text}0, and use one"
-                        " decimal mark throughout",
-                    )
+        ambiguous = [
+            (row, column, text)
+            for column, cells in texts.items()
+            for row, text in enumerate(cells)
+            if _AMBIGUOUS.fullmatch(text)
+        ]
+        if not ambiguous:
+            return
+        marks = (
+            _decimal_marks(text for cells in texts.values() for text in cells)
+            or _decimal_marks(_plain(cell) for row in self.rows for cell in row.cells)
+            or (set() if self.delimiter == ";" else {"."})
+        )
+        for row, column, text in ambiguous:
+            if marks != {text[-4]}:
+                fix = f"write {text[:-4]}{text[-3:]} or {text}0, and use one decimal mark"
+                raise self.error(row, column, f"is ambiguous; {fix} throughout")
 
     def error(self, row: int, column: int, problem: str) -> TableError:
         """Return an error that names a cell and its content."""
@@ -104,6 +105,12 @@ def is_number(cell: str) -> bool:
 def cell_value(cell: str) -> float | None:
     """Return the number in a cell, with any mark read as decimal; None for other text."""
     return float(_plain(cell).replace(",", ".")) if is_number(cell) else None
+
+
+def _decimal_marks(texts: Iterable[str]) -> set[str]:
+    """Return the marks that cannot be thousands separators."""
+    certain = (text for text in texts if _NUMBER.fullmatch(text) and not _AMBIGUOUS.fullmatch(text))
+    return {mark for text in certain for mark in ".," if mark in text}
 
 
 def parse_named_table(
@@ -163,34 +170,39 @@ def read_matrix(path: Path, width: int, rows_max: int) -> NumberTable | None:
         for delimiter in () if line.is_comment else DELIMITERS:
             cells = cells_of(line, delimiter)
             count = sum(map(is_number, cells))
+            if delimiter == SPACES and 2 * count <= len(cells):
+                continue  # Names such as "Re 1" contain numbers.
             if count >= width // 2 or count == len(cells) >= _PAIR:
-                above = cells_of(lines[index - 1], delimiter) if index else []
-                return _matrix(above, _rows(lines[index:], delimiter, rows_max), delimiter, width)
+                rows = _rows(lines[index:], delimiter, rows_max)
+                if len(cells) >= width and _is_counter(cells[-width:]):  # As pandas names columns.
+                    return _table(cells, rows[1:], delimiter)
+                # numpy writes a header as given, so its delimiter may be another one.
+                marks = (delimiter, *DELIMITERS[:-1]) if index else ()
+                headers = (cells_of(lines[index - 1], mark) for mark in marks)
+                names = next((names for names in headers if len(names) >= width), [""] * len(cells))
+                return _table(names, rows, delimiter)
     return None
 
 
-def _matrix(above: list[str], rows: list[TableRow], delimiter: str, width: int) -> NumberTable:
-    first = rows[0].cells
-    if len(first) >= width and _is_counter(first[-width:]):  # pandas numbers unnamed columns.
-        return _table(first, rows[1:], delimiter)
-    return _table(above if len(above) >= len(first) else [""] * len(first), rows, delimiter)
-
-
 def _find_header(lines: Sequence[TextLine], keys: Container[str]) -> tuple[int, str] | None:
-    """Find the last header above the data; a comment counts only if there is no other."""
+    """Find the last header above the data; a comment counts only if there is no other.
+
+    Below a header, a line with a number or a time is a row, even if another cell is a key.
+    """
     header = None
     for index, line in enumerate(leading(lines)):
         if line.is_comment and header and not lines[header[0]].is_comment:
             continue
-        splits = {delimiter: _names(line, delimiter) for delimiter in DELIMITERS}
-        for delimiter, cells in splits.items():
-            if len(cells) >= _PAIR and any(column_key(cell) in keys for cell in cells):
-                header = index, delimiter
-                break
-        else:
-            numeric = any(sum(map(is_number, cells)) >= _PAIR for cells in splits.values())
-            if header and numeric and not line.is_comment:
-                break
+        splits = {mark: cells for mark in DELIMITERS if len(cells := _names(line, mark)) >= _PAIR}
+        named = [mark for mark in splits if any(column_key(cell) in keys for cell in splits[mark])]
+        cells = next(iter(splits.values()), [])
+        is_row = header and any(is_number(cell) or _DATE_OR_TIME.fullmatch(cell) for cell in cells)
+        if named and not is_row:
+            header = index, named[0]
+            continue
+        numeric = any(sum(map(is_number, cells)) >= _PAIR for cells in splits.values())
+        if header and numeric and not line.is_comment:
+            break
     return header
 
 

@@ -8,6 +8,7 @@ import numpy as np
 from scipy.io import loadmat, whosmat
 
 from decmesh.studies.posture.frequency_response import BANDS, Complexes
+from decmesh.tabular.columns import Floats
 from decmesh.tabular.number_table import NumberTable, read_matrix
 from decmesh.tabular.table_rows import FILE_BYTES_MAX, column_key
 
@@ -15,7 +16,14 @@ WIDTH = 2 * len(BANDS)
 RESPONSES_MAX = 20_000
 MAT_VALUES_MAX = 10_000_000
 FORM = f"expected {WIDTH} numbers on every line: real parts, then imaginary parts"
+NAMING = f"name the columns re_1 to re_{len(BANDS)} and im_1 to im_{len(BANDS)}"
 _PARTS = (r"(^|[_\d])re(al)?($|[_\d])", r"(^|[_\d])im(ag|aginary)?($|[_\d])")
+_BAND = re.compile(r"\D*+(\d++(?:[.,]\d++)?)\D*")
+"""A name with one number: that of the band, or its frequency."""
+_SUMMARY = re.compile(
+    r"(group_|grand_)?(mean|average|avg|median|sd|std|std?_?dev|standard_deviation|sem|var"
+    r"|variance|total|sum|min|max|count)"
+)
 
 
 def read_responses(path: Path) -> Complexes:
@@ -28,7 +36,10 @@ def read_responses(path: Path) -> Complexes:
     table = read_matrix(path, WIDTH, RESPONSES_MAX)
     if table is None:
         raise ValueError(f"no rows of numbers; {FORM}")
-    numbers = np.array(table.numbers(_columns(table))).T
+    columns = _columns(table)
+    _check_summary_rows(table)
+    numbers = np.array(table.numbers(columns)).T
+    _check_label_rows(table, numbers)
     return np.ascontiguousarray(numbers[:, : len(BANDS)] + 1j * numbers[:, len(BANDS) :])
 
 
@@ -37,16 +48,49 @@ def _columns(table: NumberTable) -> list[int]:
     keys = list(map(column_key, table.names))
     real, imaginary = ([i for i, key in enumerate(keys) if re.search(part, key)] for part in _PARTS)
     if len(real) == len(imaginary) == len(BANDS):
-        return real + imaginary
-    if len(keys) == WIDTH and not table.is_index(0):
-        return list(range(WIDTH))
+        first, second = _by_band(table, real), _by_band(table, imaginary)
+        if len(first) != len(BANDS) or first.keys() != second.keys():
+            raise ValueError(f"the header does not give both parts of each band; {NAMING}")
+        return [part[band] for part in (first, second) for band in sorted(first)]
     columns = [i for i in range(len(keys)) if table.has_numbers(i) and not table.is_index(i)]
     if len(columns) != WIDTH:
-        raise ValueError(
-            f"found {len(columns)} value columns; {FORM}. To select among more columns, name them"
-            f" re_1 to re_{len(BANDS)} and im_1 to im_{len(BANDS)}"
-        )
+        raise ValueError(f"found {len(columns)} value columns; {FORM}. Otherwise {NAMING}")
+    # Names that only count the columns, such as R's V1 to V22, state no other order.
+    stems = {re.sub(r"\d+", "", keys[i]) for i in columns}
+    numbered = _by_band(table, columns)
+    is_counted = len(stems) == 1 and [numbered[n] for n in sorted(numbered)] == columns
+    if any(keys[i] for i in columns) and not is_counted:
+        shown = ",".join(table.names[i] for i in columns)[:40]
+        raise ValueError(f"the header {shown!r} does not identify the parts and bands; {NAMING}")
     return columns
+
+
+def _by_band(table: NumberTable, columns: list[int]) -> dict[float, int]:
+    """Index columns by the number in their names."""
+    matches = {i: _BAND.fullmatch(table.names[i]) for i in columns}
+    return {float(match[1].replace(",", ".")): i for i, match in matches.items() if match}
+
+
+def _check_summary_rows(table: NumberTable) -> None:
+    """Reject rather than skip them, because SD or Max can also be a person."""
+    for column in range(len(table.names)):
+        cells = [row.cell(column) for row in table.rows]
+        found = [row for row, cell in enumerate(cells) if _SUMMARY.fullmatch(column_key(cell))]
+        if found and len(set(cells)) > 1:
+            problem = "labels a statistic; remove the row, or rename it if it is a response"
+            raise table.error(found[0], column, problem)
+
+
+def _check_label_rows(table: NumberTable, numbers: Floats) -> None:
+    """Reject band numbers and frequencies: integers, or positive and ascending in both halves."""
+    halves = numbers.reshape(-1, 2, len(BANDS))
+    ascending = (np.diff(halves) >= 0.0).all(axis=(1, 2))
+    is_label = (numbers >= 0.0).all(axis=1) & (ascending | (numbers % 1.0 == 0.0).all(axis=1))
+    for row in np.flatnonzero(is_label)[:1]:
+        raise ValueError(
+            f"line {table.rows[row].line} looks like a header of band numbers or frequencies;"
+            f" remove it if the real parts come first, or {NAMING}"
+        )
 
 
 def _read_mat(path: Path) -> Complexes:
