@@ -8,10 +8,13 @@ from typing import Any
 
 
 def upgrade_entry(entry: dict[str, Any]) -> dict[str, Any]:
-    """Return an entry of a summary's `verdicts` or `reasons` in the current form."""
-    if "finding" in entry:
+    """Return an entry of a summary's `verdicts` or `reasons` in the current form.
+
+    Like a damaged row, a damaged entry is left for its reader to reject.
+    """
+    if "finding" in entry or not isinstance(message := entry["message"], str):
         return entry
-    finding, causes = _split(entry["message"]) if entry["kind"] else (entry["message"], [])
+    finding, causes = _split(message) if entry["kind"] else (message, [])
     return entry | {"finding": finding, "causes": causes, "advice": ""}
 
 
