@@ -1,7 +1,7 @@
 """Lockstep, link faults, hot-plug, rounds and latency of whole runs, against `election_model`."""
 
 from functools import cache
-from math import ceil
+from math import ceil, inf
 from random import Random
 from typing import NamedTuple
 
@@ -102,8 +102,10 @@ def indices(flags):
 
 
 def percentiles(values):
+    """Return the percentiles in the form of a summary, which has None for an infinite one."""
     ordered, shares = sorted(values), {"p50": 0.5, "p99": 0.99, "max": 1.0}
-    return {name: ordered[ceil(share * len(ordered)) - 1] for name, share in shares.items()}
+    ranked = {name: ordered[ceil(share * len(ordered)) - 1] for name, share in shares.items()}
+    return {name: None if value == inf else value for name, value in ranked.items()}
 
 
 def latch_ticks(plan, elections, condition):
@@ -142,7 +144,7 @@ def test_latency_and_time_to_leader(backend, seed):
         for start in range(0, plan.ticks, PERIOD_TICKS)
     ]
     expected_ticks = {
-        "latency_ms": rounds,
+        "latency_ms": [each.rounds_to_agreement if has_agreed(each) else inf for each in expected],
         "decision_ms": [plan.rounds],
         "time_to_leader_ms": waits,
     }

@@ -53,7 +53,11 @@ def test_the_headline_figures_agree_with_the_summary():
         verdict for verdict in summary["verdicts"] if verdict["kind"] == "failed-elections"
     )
     assert warning["message"].startswith(f"{failed} of 20 ")
-    assert latency == f"{summary['consensus']['latency_ms']['p50']:g} ms"
+    assert int(failed) > 10
+    assert (latency, summary["consensus"]["latency_ms"]["p50"]) == ("inf ms", None)
+    healthy = run("paper", SHORT)
+    median_ms = reported(healthy).analysis.summary["consensus"]["latency_ms"]["p50"]
+    assert values(healthy)[1] == f"{median_ms:g} ms"
     share = 100 * (lossy.enabled[2:].sum(axis=1) == 1).mean()
     assert share - 0.1 < float(leader.removesuffix(" %")) <= share
     largest = max(indices["overshoot_deg"] or 0.0 for indices in summary["indices"].values())
@@ -95,7 +99,7 @@ def test_the_report_marks_lower_bounds_and_states_the_elections_covered():
     ]
     rows = {row[0]: list(row[1:]) for table in tables for row in table.rows}
     assert rows["time to leader, simulated (ms)"] == ["≥300", "≥800", "≥800", "10", "8"]
-    assert rows["time to agreement, simulated (ms)"] == ["2", "2", "2", "2 of 10"]
+    assert rows["time to agreement, simulated (ms)"] == ["inf", "inf", "inf", "2 of 10"]
     assert "2 of 10 elections" in rows["time to agreement (simulated)"][0]
     assert "lower bound" in rows["time to leader (simulated)"][0]
 

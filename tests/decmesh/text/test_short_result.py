@@ -34,6 +34,11 @@ def test_a_healthy_run_prints_each_constant_once():
     ]
 
 
+def test_a_mostly_failing_election_has_no_bound_on_its_latency():
+    found = lines("paper", "run.duration_s=0.5", 'event=[{at_s=0.05, do="cut", link="all"}]')
+    assert "Latency median inf ms, max inf ms to agreement (simulated, 1 of 5)" in found
+
+
 def test_a_single_board_without_a_warm_up_is_no_hot_plug():
     settings = "run.duration_s=0.1", "event=[]"
     assert lines("dec-pendulum", *settings)[1:] == [
@@ -52,7 +57,7 @@ def test_the_tour_shows_its_failed_elections_its_leaders_and_each_fault_once():
         "3 caused by ankle-knee cut (1.85 s to 2.15 s)",
         "Consensus 35 of 40 elections succeeded (max-consensus, every 100 ms)",
         "Rounds at most 2 to agreement (35 of 40 elections)",
-        "Latency at most 2 ms to agreement (simulated, 35 of 40)",
+        "Latency median 2 ms, max inf ms to agreement (simulated, 35 of 40)",
         "Leaders exactly one for 86.1 % of the time",
         "several leaders for 300 ms at 1.902 s, caused by ankle-knee cut",
         "1 more time, for 200 ms",

@@ -114,9 +114,9 @@ def _latency_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
             runs,
             "Latency and traffic per election",
             "Time from the start of an election until all boards agreed, and until the last had "
-            "decided. Elections without agreement have no time to agreement, and one in which the "
-            "plant paused or waited for a process has no wall-clock time. Messages are link "
-            "frames that carried a vote, or wireless broadcasts.",
+            "decided. An election without agreement or decision ranks as infinite, and one in "
+            "which the plant paused or waited for a process has no wall-clock time. Messages are "
+            "link frames that carried a vote, or wireless broadcasts.",
             ["quantity", "p50", "p99", "max", "elections"],
             rows,
         )

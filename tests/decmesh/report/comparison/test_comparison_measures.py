@@ -35,11 +35,12 @@ def test_values_have_their_units_and_equal_the_measures():
     assert not {"warnings", "bus_load", "failover_ms"} & rows.keys()
 
 
-def test_failed_elections_mark_the_values_that_leave_them_out():
+def test_failed_elections_make_the_latency_infinite():
     cut = run("paper", SHORT, 'event=[{at_s=0.25, do="cut", link="knee-hip"}]')
     rows, notes = table(cut, cut)
     assert rows["failed elections"][0] == "2 of 5"
-    assert rows["latency_max_ms"][0] == "2 ms (in 3 of 5)"
+    assert rows["latency_max_ms"][0] == "infinite (3 of 5 agreed)"
+    assert rows["agreed"][0] == "0.6"
     assert rows["leader_max_ms"][0] == "≥200 ms"
     assert "≥" in notes
 
