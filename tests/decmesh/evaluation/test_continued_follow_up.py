@@ -41,19 +41,28 @@ def vars_of(record):
     return {name: v.tobytes() if hasattr(v, "tobytes") else repr(v) for name, v in values.items()}
 
 
-def outcome(scenario, monkeypatch):
-    """Return the result of a test with the runs that it judged, and the number of its repeats."""
+def outcome(scenario, monkeypatch, *, counts_traffic=True):
+    """Return the result of a test with the runs that it judged, and the number of its repeats.
+
+    A follow-up normally skips its traffic, which a continued run then has only for its own ticks.
+    """
     runs, repeats, judged = [], [], follow_up_run._judged
 
     def judge(own, longer, *others):
         runs.extend(frozen(each.trajectory) for each in (own, longer))
         return judged(own, longer, *others)
 
+    def repeat(*arguments, **options):
+        repeats.append(arguments)
+        return Simulation(*arguments, **options)
+
     with monkeypatch.context() as patch:
         patch.setattr(durations, "FOLLOW_UP_S", 0.5)
         patch.setattr(columns, "RESIDENT_BYTES_MAX", 4096)
         patch.setattr(follow_up_run, "_judged", judge)
-        patch.setattr(follow_up_run, "Simulation", lambda *a: repeats.append(a) or Simulation(*a))
+        patch.setattr(follow_up_run, "Simulation", repeat)
+        if counts_traffic:
+            patch.setattr(Simulation, "skip_traffic", lambda _: None)
         run = evaluate(scenario, Policy(FollowUpPolicy.TEST, raises=True))
     assert runs
     return (structs.asdict(run), runs), len(repeats)
@@ -68,6 +77,19 @@ def test_a_continued_follow_up_equals_a_repeat(name, settings, continues, monkey
     monkeypatch.setattr(Simulation, "can_become", lambda *_: False)
     assert outcome(scenario, monkeypatch) == (found, 1)
     assert repeats == (not continues)
+
+
+@needs_extensions
+def test_skipping_the_traffic_of_a_follow_up_changes_nothing_else(monkeypatch):
+    scenario = load("lossy", ["run.duration_s=1.207"])
+    (counted, counted_runs), _ = outcome(scenario, monkeypatch)
+    (skipped, skipped_runs), _ = outcome(scenario, monkeypatch, counts_traffic=False)
+    assert skipped == counted
+    changed = [
+        [name for name in one if one[name] != other[name]]
+        for one, other in zip(counted_runs, skipped_runs, strict=True)
+    ]
+    assert changed == [[], ["election_traffic"]]
 
 
 @needs_extensions

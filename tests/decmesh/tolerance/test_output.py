@@ -149,9 +149,9 @@ def test_findings_fail_junit_cases_only_if_strict() -> None:
 
 def test_an_untested_row_is_a_skipped_junit_case() -> None:
     stress = result(tolerance=[passing_row("cut", "a-b", 0, 0.0)])
-    assert [case.outcome for case in junit_cases(stress, strict=False)] == ["passed", "skipped"]
-    outcomes = [case.outcome for case in junit_cases(stress, strict=True)]
-    assert outcomes == ["passed", "skipped", "failure"]  # Nothing else was tested.
+    for strict in (False, True):
+        outcomes = [case.outcome for case in junit_cases(stress, strict=strict)]
+        assert outcomes == ["passed", "skipped", "failure"]  # Nothing else was tested.
 
 
 def test_the_map_shows_every_outage_and_marks_the_shortest_failure() -> None:
