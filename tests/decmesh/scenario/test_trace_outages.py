@@ -177,10 +177,9 @@ def test_a_column_without_a_failure_has_no_note() -> None:
     assert not with_column("error", "0.0 0.0 0.0 0.0").notes
 
 
-def test_notes_name_unused_columns_and_mixed_hosts() -> None:
-    unused, hosts = read("time_s,host,ttl,size,rtt_ms\n0,a,64,8,1\n1,b,64,8,1").notes
+def test_a_note_names_unused_columns() -> None:
+    (unused,) = read("time_s,ttl,size,rtt_ms\n0,64,8,1\n1,64,8,1").notes
     assert "'ttl', 'size'" in unused
-    assert "'host'" in hosts
 
 
 def test_the_user_chooses_column_unit_and_round_trip() -> None:
@@ -197,6 +196,8 @@ def test_the_user_chooses_column_unit_and_round_trip() -> None:
         ("time_s,rtt_ms\n0,1", ["link.trace_column=echo"], "no column 'echo'"),
         ("time_s,rtt_ms\n0,1\n1,1", ["link.trace_start_s=2"], "trace_start_s: 2 s"),
         (reply(1, 2), ["link.trace_unit=us"], "only to a CSV file"),
+        ("time_s,host,rtt_ms\n0,a,1\n1,b,1", [], "'host' has both 'a' and 'b'"),
+        ("time_s,echo_ms\n0,1", ["link.trace_column=echo_ms"], "set trace_round_trip"),
         ("a : 1.0 2.0\nb : 1.0 -", [], "hosts a and b"),
         ("8 bytes: seq=0 rtt=9µs lat=4µs\n" * 2, [], "line 2"),
     ],

@@ -1,14 +1,14 @@
 """The columns of a table that reveal losses besides its delay: status, sequence number and host."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from itertools import pairwise
 
 from decmesh.scenario.traces.gaps import LONG_INTERVALS
 from decmesh.scenario.traces.requests import SEQUENCE_NUMBERS
 from decmesh.scenario.traces.samples import Sample, median_low
 from decmesh.tabular.number_table import NumberTable, cell_value, is_number
-from decmesh.tabular.table_rows import column_key
+from decmesh.tabular.table_rows import TableError, column_key
 from protocol.counts import counted
 
 _STATUS = re.compile(r"(?:(?P<prefix>\w+)_)?(?:status|state|result|outcome)")
@@ -122,24 +122,22 @@ def _is_nonzero_decimal(cell: str) -> bool:
     return _is_positive(digits) and not digits.isdigit()
 
 
-def several_hosts(table: NumberTable, unused: set[int]) -> Iterator[str]:
-    """Yield a note for each host column with several values, and remove it from `unused`."""
-    for column in sorted(unused):
+def check_one_host(table: NumberTable, columns: set[int]) -> None:
+    """Reject several hosts, because the replies of one would hide an outage of another."""
+    for column in sorted(columns):
         if _HOST.fullmatch(column_key(table.names[column])):
             hosts = [*dict.fromkeys(filter(None, (row.cell(column) for row in table.rows)))]
             if len(hosts) > 1:
-                unused.discard(column)
-                yield (
-                    f"the column {table.names[column][:40]!r} has {len(hosts):,} values, such as"
-                    f" {hosts[0][:40]!r} and {hosts[1][:40]!r}, so the replies of one can hide an"
-                    " outage of another; keep one per file"
+                raise TableError(
+                    f"the column {table.names[column][:40]!r} has both {hosts[0][:40]!r} and"
+                    f" {hosts[1][:40]!r}; keep one per file, or remove it if they are one link"
                 )
 
 
 def with_missing_numbers(
     table: NumberTable, samples: Sequence[Sample], unused: set[int], notes: list[str]
-) -> list[Sample]:
-    """Add an outage for each gap in a sequence column, and remove that column from `unused`."""
+) -> list[Sample] | None:
+    """Add an outage for each gap in a sequence column, which leaves `unused`; None without one."""
     for column in sorted(unused):
         if not (numbers := _sequence_numbers(table, column)):
             continue
@@ -168,7 +166,7 @@ def with_missing_numbers(
                 " each counts as a loss"
             )
         return sorted([*samples, *outages])
-    return list(samples)
+    return None
 
 
 def _sequence_numbers(table: NumberTable, column: int) -> list[int]:

@@ -9,12 +9,15 @@ import re
 from collections.abc import Container, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
+from itertools import pairwise
+from math import inf
 from typing import NamedTuple
 
 from decmesh.scenario.traces.advice import IN_ENGLISH
-from decmesh.scenario.traces.csv_losses import failed_rows, several_hosts, with_missing_numbers
-from decmesh.scenario.traces.gaps import gap_notes, with_missing_rows
-from decmesh.scenario.traces.samples import SAMPLES_MAX, Sample, Trace, repeating
+from decmesh.scenario.traces.csv_losses import check_one_host, failed_rows, with_missing_numbers
+from decmesh.scenario.traces.gaps import INTERVALS_MIN, gap_notes, with_missing_rows
+from decmesh.scenario.traces.samples import SAMPLES_MAX, Sample, Trace, median_low, repeating
+from decmesh.scenario.traces.timestamps import parse_number
 from decmesh.tabular.number_table import NumberTable, cell_value, is_number, parse_named_table
 from decmesh.tabular.table_rows import TableError, TableRow, column_key, leading, lines_of
 
@@ -23,7 +26,12 @@ UNITS_S |= dict.fromkeys(("us", "usec", "µs", "μs"), 1e-6)
 ROUND_TRIPS = ("rtt", "round_trip", "ping")
 NO_REPLY = frozenset({"", "nan", "na", "n/a", "#n/a", "null", "none", "timeout", "lost", "-"})
 FLAGS = {"": "0", "false": "0", "no": "0", "true": "1", "yes": "1"}
-UNIX_TIME_S_MIN = 1e9
+UNIX_TIME_S_MIN, UNIX_TIME_S_MAX, UNIX_STEP_S_MAX = 1e9, 4e9, 600.0
+"""An uptime in microseconds or nanoseconds can look like Unix time, but its steps are longer."""
+FASTEST_MS_MIN, FASTEST_MS_MAX = 0.5, 100.0
+"""The fastest reply of an ordinary link is below this range in s, and above it in µs."""
+WHOLE_ROUND_TRIP_MIN = 10
+"""Among whole numbers from this one on, 0 is not a rounded round trip."""
 TIME_S_MAX = 1e9
 _LOSS = re.compile("loss|lost|drop")
 _MINUS_ONE = re.compile(r"\(1(?:[.,]0*)?\)|1(?:[.,]0*)?-|[-\u2212]1(?:[.,]0*)? ?[mun\u00b5]?s")
@@ -32,6 +40,9 @@ _ADDRESS = re.compile(r"\(\d{1,3}(?:\.\d{1,3}){3}\)|\d\(\d+\)")
 """As in the header of ping, in any language."""
 _DELIMITER = "[,;|\t]"
 _ROUND_TRIP = re.compile("rtt|round_?trip|ping")
+_ONE_WAY = re.compile("delay|latency|owd|one_?way")
+_PROBABILITY = re.compile("^loss$|prob|fraction|ratio")
+_MINUTES = re.compile(r"(\d{1,6}):([0-5]\d)([.,]\d+)?")
 _PERCENT = re.compile("%|percent|pct", re.IGNORECASE)
 
 
@@ -70,27 +81,24 @@ def parse_csv_table(text: str, choice: DelayColumn) -> Trace:
     delay = _column(table, delay_keys, "delay_ms", "choose it with trace_column")
     time = _column(table, TIMES.keys() - {keys[delay]}, "time_s", "rename the columns")
     unused = set(range(len(keys))) - {time, delay}
-    hosts = list(several_hosts(table, unused))
-    try:
-        times_s = _times_s(table, time, notes)
-    except TableError as error:
-        raise TableError("; ".join([str(error), *hosts])) from error
-    losses = [0.0] * len(times_s)
+    check_one_host(table, unused)
+    times_s = _times_s(table, time)
+    loss, other_columns = None, len(unused)
     if loss_keys := set(filter(_LOSS.search, keys)) - {keys[delay]}:
         unused.discard(loss := _column(table, loss_keys, "loss", "rename the others"))
-        losses = _losses(table, loss)
     failed = failed_rows(table, delay, unused, notes)
-    delays_ms = _delays_ms(table, delay, choice, failed, notes)
+    is_marked = len(unused) < other_columns
+    delays_ms = _delays_ms(table, delay, choice, failed, notes, is_marked=is_marked)
+    losses = [0.0] * len(times_s) if loss is None else _losses(table, loss, delays_ms)
     samples = [
         Sample(time_s, delay_ms or 0.0, 1.0 if delay_ms is None else probability)
         for time_s, delay_ms, probability in zip(times_s, delays_ms, losses, strict=True)
     ]
-    if not hosts:
-        samples = with_missing_numbers(table, samples, unused, notes)
-    samples = with_missing_rows(samples, notes)
+    numbered = with_missing_numbers(table, samples, unused, notes)
+    samples = with_missing_rows(numbered or samples, notes, is_numbered=numbered is not None)
     if names := [repr(table.names[i][:40] or i + 1) for i in sorted(unused)]:
         notes.append(f"unused column{'s' * (len(names) > 1)}: {', '.join(names)}")
-    return repeating(samples, [*notes, *hosts, *gap_notes(samples)])
+    return repeating(samples, [*notes, *gap_notes(samples)])
 
 
 def _unknown_header(text: str, choice: DelayColumn) -> TableError:
@@ -139,17 +147,13 @@ def _column(table: NumberTable, keys: Container[str], example: str, fix: str) ->
     return found[0]
 
 
-def _times_s(table: NumberTable, column: int, notes: list[str]) -> list[float]:
+def _times_s(table: NumberTable, column: int) -> list[float]:
     unit_s = TIMES[column_key(table.names[column])]
     if ":" in table.rows[0].cell(column):
         times, unit_s = [_date_s(table, row, column) for row in range(len(table.rows))], 1.0
     else:
         (times,) = table.numbers([column])
-    if unit_s is None:
-        unix_units = (unit for unit in UNITS_S.values() if times[0] * unit >= UNIX_TIME_S_MIN)
-        unit_s = min(unix_units, default=1.0)
-        if times[0] < UNIX_TIME_S_MIN:
-            notes.append(f"{table.names[column]!r} is read as seconds; otherwise name it time_ms")
+    unit_s = unit_s or _time_unit_s(table.names[column], times)
     times_s = [(time - times[0]) * unit_s for time in times]
     for row in range(1, len(times)):
         if times_s[row] <= times_s[row - 1]:
@@ -159,8 +163,28 @@ def _times_s(table: NumberTable, column: int, notes: list[str]) -> list[float]:
     return times_s
 
 
+def _time_unit_s(name: str, times: Sequence[float]) -> float:
+    """Return the unit of times whose name has none, if only one gives an ordinary measurement."""
+    step = median_low([later - earlier for earlier, later in pairwise(times)] or [0.0])
+    for unit_s in UNITS_S.values():
+        if (
+            UNIX_TIME_S_MIN <= times[0] * unit_s < UNIX_TIME_S_MAX
+            and step * unit_s <= UNIX_STEP_S_MAX
+        ):
+            return unit_s
+    # In milliseconds, the rate would be above 1 kHz, or near it for less than a second.
+    step_ms_min = 2.0 if times[-1] - times[0] < 1 / UNITS_S["ms"] else 0.9
+    if step >= step_ms_min:
+        raise TableError(f"the unit of {name!r} is ambiguous; name it time_s, time_ms or time_us")
+    return 1.0
+
+
 def _date_s(table: NumberTable, row: int, column: int) -> float:
     text = table.rows[row].cell(column)
+    if clock := _MINUTES.fullmatch(text):
+        if not clock[3]:
+            raise table.error(row, column, "can be mm:ss or hh:mm; use seconds, or hh:mm:ss")
+        return 60 * int(clock[1]) + parse_number(clock[2] + clock[3])
     try:
         date = datetime.fromisoformat(f"2000-01-01 {text}" if text[2:3] == ":" else text)
     except ValueError as error:
@@ -170,9 +194,18 @@ def _date_s(table: NumberTable, row: int, column: int) -> float:
 
 
 def _delays_ms(
-    table: NumberTable, column: int, choice: DelayColumn, failed: set[int], notes: list[str]
+    table: NumberTable,
+    column: int,
+    choice: DelayColumn,
+    failed: set[int],
+    notes: list[str],
+    *,
+    is_marked: bool,
 ) -> list[float | None]:
-    """Return the one-way delays; None for a row without a reply."""
+    """Return the one-way delays; None for a row without a reply.
+
+    A table `is_marked` if it has a loss or status column.
+    """
     name, key = table.names[column], column_key(table.names[column])
     cells = [row.cell(column) for row in table.rows]
     for row, cell in enumerate(cells):
@@ -181,36 +214,64 @@ def _delays_ms(
         if is_invalid or cell.lower() in NO_REPLY or value == -1.0 or _MINUS_ONE.fullmatch(cell):
             cells[row] = ""
     values = _numbers(table, column, [cell or "0" for cell in cells])
+    replies = {row: value for row, value in enumerate(values) if cells[row] and row not in failed}
+    levels = sorted(set(replies.values()) - {0.0})
     unit_s = UNITS_S.get(choice.unit or key.rpartition("_")[2]) or DELAYS.get(key)
-    if unit_s is None:
-        if 0.0 < max(values) < 1.0:
-            raise TableError(
-                f"the unit of {name!r} is ambiguous; name it {key}_ms or {key}_s, or set trace_unit"
-            )
-        notes.append(f"{name!r} is read as milliseconds; otherwise set trace_unit")
+    if (
+        not unit_s
+        and levels
+        and not (FASTEST_MS_MIN <= levels[0] < FASTEST_MS_MAX and levels[-1] > 1)
+    ):
+        raise TableError(
+            f"the unit of {name!r} is ambiguous; name it {key}_ms or {key}_s, or set trace_unit"
+        )
     if (is_round_trip := choice.is_round_trip) is None:
         is_round_trip = _ROUND_TRIP.search(key) is not None
-        if key not in DELAYS:
-            kind = "a round trip" if is_round_trip else "a one-way delay"
-            notes.append(f"{name!r} is read as {kind}; otherwise set trace_round_trip")
-    if is_round_trip and not all(map(float.is_integer, values)):
-        if any(cell and not value for cell, value in zip(cells, values, strict=True)):
+        if not (is_round_trip or _ONE_WAY.search(key)):
+            raise TableError(f"{name!r} can be a round trip or one way; set trace_round_trip")
+    if levels and (zeros := [row for row, value in replies.items() if not value]):
+        is_lost = _is_zero_lost(levels, len(values), is_round_trip=is_round_trip)
+        if is_lost is None and not is_marked:
+            problem = "can be a delay or a failed request; add a column loss with 0 or 1 per row"
+            raise table.error(zeros[0], column, problem)
+        if is_lost:
             notes.append("a round trip of exactly 0 counts as a loss")
-        cells = [cell if value else "" for cell, value in zip(cells, values, strict=True)]
+            replies = {row: value for row, value in replies.items() if value}
     factor = 1e3 * (unit_s or 1e-3) / (2 if is_round_trip else 1)
-    return [
-        value * factor if cell and row not in failed else None
-        for row, (cell, value) in enumerate(zip(cells, values, strict=True))
-    ]
+    return [replies[row] * factor if row in replies else None for row in range(len(values))]
 
 
-def _losses(table: NumberTable, column: int) -> list[float]:
-    cells = [row.cell(column) for row in table.rows]
+def _is_zero_lost(levels: Sequence[float], rows: int, *, is_round_trip: bool) -> bool | None:
+    """Interpret 0 among the sorted, distinct other delays; None if it is ambiguous.
+
+    Ping libraries return 0 for a failure. But 0 is also a rounded delay if the others reach down
+    to it, and an ideal link in a short list of changes.
+    """
+    is_whole = all(map(float.is_integer, levels))
+    spacing = min((b - a for a, b in pairwise(levels)), default=float(is_whole))
+    is_isolated = levels[0] > 2 * spacing
+    if is_round_trip and (not is_whole or levels[0] >= WHOLE_ROUND_TRIP_MIN):
+        return is_isolated or None
+    return None if is_isolated and rows > INTERVALS_MIN else False
+
+
+def _losses(table: NumberTable, column: int, delays_ms: Sequence[float | None]) -> list[float]:
+    """Return the probabilities. Under another name, a number can be a count or a percentage."""
+    cells, key = [row.cell(column) for row in table.rows], column_key(table.names[column])
     losses = _numbers(table, column, [FLAGS.get(cell.lower(), cell.rstrip("%")) for cell in cells])
-    in_percent = _PERCENT.search(table.names[column])
-    for row, cell in enumerate(cells):
+    in_percent, is_probability = _PERCENT.search(table.names[column]), _PROBABILITY.search(key)
+    slowest_ms = max(
+        (ms for ms, p in zip(delays_ms, losses, strict=True) if ms and not p), default=inf
+    )
+    for row, (cell, delay_ms) in enumerate(zip(cells, delays_ms, strict=True)):
         if in_percent or cell.endswith("%"):
             losses[row] /= 100
+        elif losses[row] and delay_ms and not is_probability and is_number(cell):
+            # Beside a flag of 1, a delay above all replies is the timeout.
+            is_ambiguous = delay_ms <= slowest_ms if losses[row] == 1.0 else key != "lost"
+            if is_ambiguous:
+                fix = "name the column loss for 0 to 1, or loss_percent, or remove it"
+                raise table.error(row, column, f"can be a count, a percentage or a share; {fix}")
         if losses[row] > 1.0:
             problem = "is not a probability; use 0 to 1, or 0 to 100 in a column loss_percent"
             raise table.error(row, column, problem)
