@@ -17,6 +17,7 @@ from plant_server.spool.spool import SpoolWriter
 from protocol.robot.events import BoardFault
 from protocol.robot.states import DRIVING, FaultCode
 from tests.decmesh.emulation import needs_mujoco
+from tests.decmesh.live.ranked_latency import ranked
 from tests.decmesh.live.spools import JOINTS, random_faults
 from tests.decmesh.recordings import read_back
 from tests.decmesh.spools import native_spool, realtime_spool, spool
@@ -71,8 +72,11 @@ def check_against_recording(source, latest):
         rounds = epochs.rounds_to_agreement[rows & epochs.agreed()]
         assert agreed_by_rounds(totals.consensus) == Counter(rounds.tolist())
         times_ms = election_latency(run, epochs).agreement_ms[rows]
-        longest_ms = max(times_ms[~np.isnan(times_ms)], default=None)
-        assert (totals.consensus["latency_ms"] or {}).get("max") == longest_ms
+        due = len(range(-(-first // election.period_ticks), last // election.period_ticks + 1))
+        assert totals.consensus["latency_ms"] == ranked(times_ms[~np.isnan(times_ms)], due)
+        contested_ms = times_ms[epochs.rounds_to_agreement[rows] > 0]
+        longest_ms = max(contested_ms, default=None)
+        assert (totals.consensus["contested_latency_ms"] or {}).get("max") == longest_ms
 
 
 @pytest.mark.quick_cases(1)

@@ -20,6 +20,7 @@ from decmesh.metrics.network.election_latency import election_latency
 from decmesh.plots.drawing import draw_enabled
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import PER_TICK, STATES
+from tests.decmesh.live.ranked_latency import ranked
 from tests.decmesh.live.spools import get, growing_timeline
 from tests.decmesh.recordings import read_back
 from tests.decmesh.spools import native_spool, realtime_spool
@@ -98,7 +99,9 @@ def test_figures_cells_and_messages_agree_with_the_summary(name):
     assert figures["failed"] == (int(warned[0].split()[0]) if warned else 0)
     rounds = Counter("never" if cell["never"] else f"{cell['rounds']:.0f}" for cell in cells)
     assert rounds == +Counter(consensus["rounds_to_agreement"])
-    assert max(cell["latency_ms"] or 0 for cell in cells) == consensus["latency_ms"]["max"]
+    agreed_ms = [cell["latency_ms"] for cell in cells if not cell["never"]]
+    assert consensus["latency_ms"] == ranked(agreed_ms, len(cells))
+    assert max(agreed_ms) == consensus["contested_latency_ms"]["max"]
     for cell in cells:
         epoch = get(routes, "epoch", number=cell["epoch"])
         assert epoch["enabled"] == cell["enabled"]

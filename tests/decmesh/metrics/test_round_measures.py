@@ -27,7 +27,7 @@ def test_a_requirement_ranks_an_election_without_agreement_as_infinite(loss):
 def test_a_study_tabulates_and_limits_the_rounds():
     settings = SHORT | {"require": ["rounds_max <= 2"]}
     table = decmesh.study("paper", set=settings, vary={"link.loss": [0.0, 0.3]}, workers=1)
-    assert [row["rounds_max"] for row in table] == [2, 2]
+    assert [row["rounds_max"] for row in table] == [2, inf]
     assert [row["rounds_max <= 2"] for row in table] == [2, inf]
 
 
