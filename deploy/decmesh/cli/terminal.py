@@ -9,7 +9,7 @@ import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextvars import ContextVar
 from pathlib import Path
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any
 
 import typer
 from rich.table import Table
@@ -19,10 +19,8 @@ from decmesh.failure import write_failure
 from decmesh.progress import PlainConsole, err
 from decmesh.scenario.key_completion import complete_key
 from decmesh.tabular.json_types import to_json_types
+from protocol.process.shares import check_units
 from protocol.process.streams import is_discarded, printable_json, write_utf8
-
-Value = TypeVar("Value")
-
 
 out = PlainConsole()
 COLLECTED_OUTPUT: ContextVar[list[str] | None] = ContextVar("collected_output", default=None)
@@ -50,10 +48,19 @@ OutOption = Annotated[
 JsonOption = Annotated[bool, typer.Option("--json", help="Print only the result, as JSON.")]
 
 
+def check_list_units(text: str, parse: Callable[[str], float], option: str) -> None:
+    """Raise `typer.BadParameter` if a unit can apply to other values of a list."""
+    try:
+        check_units(text, parse)
+    except ValueError as error:
+        raise typer.BadParameter(str(error), param_hint=option) from error
+
+
 def parse_numbers(
-    text: str, parse: Callable[[str], Value], option: str, example: str
-) -> list[Value]:
+    text: str, parse: Callable[[str], float], option: str, example: str
+) -> list[float]:
     """Parse comma-separated numbers and drop duplicates. Raises `typer.BadParameter`."""
+    check_list_units(text, parse, option)
     try:
         return list(dict.fromkeys(map(parse, text.split(","))))
     except ValueError as error:

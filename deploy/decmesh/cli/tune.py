@@ -126,12 +126,14 @@ def _read_module(scenario: Scenario, option: str) -> Attach:
 
 def _read_tunable(name: str, settings: list[str]) -> "tuple[WrittenScenario, Scenario]":
     """Read a scenario, apply `--set` and validate it. Raises `ScenarioError` or `FailedError`."""
+    from decmesh.launch.emulation import check_c_params
     from decmesh.scenario.prepare import prepare
 
     if is_resolved(name):
         raise ScenarioError(f"{name}: a resolved scenario cannot be tuned; use its TOML file")
     prepared = prepare(name, settings, TUNE)
     scenario = prepared.scenario
+    check_c_params(scenario)
     if scenario.realtime is not None:
         options = set_options(lockstep_overrides(scenario.rig.transport))
         line = f"{name}: tuning does not support realtime mode; add {options}"

@@ -14,6 +14,7 @@ from decmesh.scenario.ticks import whole_ticks
 from decmesh.studies.study.design import Point
 from decmesh.studies.study.task import Row
 from protocol.process.durations import seconds
+from protocol.process.shares import check_units
 from protocol.robot.scenario import ScenarioError
 
 SCENARIO = "paper"
@@ -29,6 +30,7 @@ def periods_s(text: str, *, tick_s: float) -> list[float]:
     A range gives both ends and the `STEPS` between them that are whole numbers of ticks. Raises
     ValueError with a message for the user.
     """
+    check_units(text, seconds)
     return sorted({value for item in text.split(",") for value in _item_periods_s(item, tick_s)})
 
 

@@ -35,6 +35,8 @@ class EdgeList(NamedTuple):
     """Nodes that are declared separately from the edges."""
     native: bool = False
     """Whether it has the form RECEIVER SENDER [ROUNDS]."""
+    names_sender: bool = False
+    """Whether the header or format calls one end the sender, as `source` does and `node_1` not."""
     notes: tuple[str, ...] = ()
     skipped: tuple[TextLine, ...] = ()
     """Comments and titles that could be links."""

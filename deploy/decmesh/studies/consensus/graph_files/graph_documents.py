@@ -71,6 +71,7 @@ def parse_document(text: str, *, adjacency: bool) -> EdgeList | None:
         "the first column" if form == _ADJACENCY else "the source",
         None if form == _ADJACENCY else graph.is_directed(),
         named_rounds=True,
+        names_sender=True,
         ignored=tuple(sorted({str(key) for *_, data in listed for key in data} - {ROUNDS, "id"})),
         nodes=tuple(map(str, graph)),
         notes=tuple(graph.graph.get(_NOTES, ())),

@@ -1,5 +1,6 @@
 """Parsing of graph files, and their one-line error messages."""
 
+import random
 from pathlib import Path
 
 import networkx as nx
@@ -42,6 +43,12 @@ def test_a_line_defines_receiver_sender_and_rounds(tmp_path: Path) -> None:
         pytest.param("a b\n" * 300_000, "limit", id="oversized"),
         ("0 1 0\n1 0 1\n0 1 0\n", "adjacency matrix"),
         ("% weights\n0,2.5,0\n2.5,0,3\n0,3,0\n", "adjacency matrix"),
+        ("a b 9\nb a 9\n", "--third-column"),
+        ("a;b;1,5\nb;c;\n", "'1,5'.*--third-column"),
+        ("board_a,board_b\na,b\nb,c\nc,a\nb,a\n", "--edges"),
+        ("from,to\nhip,neck\nNeck,head\n", "leg.arcs:3: 'neck' and 'Neck'"),
+        ("hip neck\nneck. head\n", "one spelling"),
+        ("Robot 2\n1 2\n2 3\n", "leg.arcs:1: only this line names Robot"),
         ("a b 1 2\n", "leg.arcs:1: too many fields"),
         ("a b often\n", "leg.arcs:1: invalid rounds 'often'"),
         ("a b 3-1\n", "invalid rounds"),
@@ -101,7 +108,12 @@ def test_networkx_files_keep_their_arcs(tmp_path, save, graph, name):
     ],
 )
 def test_all_forms_of_a_directed_ring_are_equal(tmp_path, text):
-    arcs, notes = read(write(tmp_path, text))
+    edges = None
+    if not any(word in text for word in ("ource", "Node", "receiver sender")):
+        with pytest.raises(ValueError, match="--edges directed or undirected"):
+            read(write(tmp_path, text))
+        edges = "directed"
+    arcs, notes = read(write(tmp_path, text), edges=edges)
     assert arcs == {("a", "b"): (), ("b", "c"): (), ("c", "a"): ()}
     assert "; directed" in notes
 
@@ -123,9 +135,11 @@ def test_boards_may_be_named_like_a_header(tmp_path):
 @pytest.mark.parametrize(
     ("text", "choice", "rounds", "stated"),
     [
-        ("a b 9\nb a 9\n", None, (9,), "as a schedule"),
+        ("a b 9\nb a 9\n", "rounds", (9,), "as a schedule"),
         ("a b 9\nb a 9\n", "weight", (), "as weights"),
-        ("a b 9\n", None, (), "as weights"),
+        ("a b 0.9\n", None, (), "as weights"),
+        ("a;b;0,9\n", None, (), "as weights"),
+        ("a b 8-9\n", None, (8, 9), "as a schedule"),
         ("a b 9\n", "rounds", (9,), "as a schedule"),
         ('from,to,rounds\na,b,"1,3"\n', None, (1, 3), "as a schedule"),
         ("a b {'rounds': [1, 3]}\n", None, (1, 3), "as a schedule"),
@@ -135,6 +149,30 @@ def test_the_meaning_of_a_third_column_is_stated(tmp_path, text, choice, rounds,
     arcs, notes = read(write(tmp_path, text), third_column=choice)
     assert arcs == {("a", "b"): rounds, ("b", "a"): rounds}
     assert stated in notes
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_a_cable_list_gives_its_cables_or_is_rejected(tmp_path, seed):
+    rng, accepted = random.Random(seed), 0
+    for _ in range(40):
+        names = rng.sample(["ankle", "knee", "hip", "neck", "arm_1", "arm_2"], rng.randint(4, 6))
+        cables = list(zip(names, [*names[1:], names[0]], strict=True))
+        rows = [list(cable) for cable in cables]
+        if rng.random() < 0.7:
+            rng.choice(rows).reverse()
+        if rng.random() < 0.2:
+            rows[-1][0] = rng.choice([rows[-1][0].title(), rows[-1][0].replace("_", "_0")])
+        lengths = rng.choice([[], [], ["1,5", "2,25"], ["1.5", "2"], ["0,4", "3"], ["20", "35"]])
+        rows = [row + rng.sample(lengths, bool(lengths)) for row in rows]
+        first = rng.choice([[], [], [["board_a", "board_b", "length"]], [["Cables", names[0]]]])
+        sign, end = rng.choice(";\t "), rng.choice(["\n", "\r\n"])
+        try:
+            arcs, _ = read(write(tmp_path, end.join(map(sign.join, first + rows))))
+        except ValueError:
+            continue
+        accepted += 1
+        assert arcs == {arc: () for cable in cables for arc in (cable, cable[::-1])}
+    assert accepted >= 5
 
 
 def test_graphs_with_one_name_stay_distinct(tmp_path):

@@ -11,8 +11,8 @@ import pytest
 from decmesh.studies.consensus.graph_files.arc_file import GraphFileOptions, read_arcs
 
 
-def arcs_of(path):
-    topology = read_arcs(path)
+def arcs_of(path, **options):
+    topology = read_arcs(path, GraphFileOptions(**options))
     return {(topology.labels[arc.speaker], topology.labels[arc.listener]) for arc in topology.arcs}
 
 
@@ -48,7 +48,9 @@ def test_random_graphs_survive_a_round_trip(tmp_path, save):
         nx.set_edge_attributes(graph, rng.random(), "weight")
         save(graph, tmp_path / "net")
         expected = graph.to_directed().reverse() if save in RECEIVER_FIRST else graph.to_directed()
-        assert arcs_of(tmp_path / "net") == set(expected.edges), seed
+        is_bare = save in RECEIVER_FIRST and nx.is_directed(graph) and not nx.reciprocity(graph)
+        arcs = arcs_of(tmp_path / "net", edges="directed" if is_bare else None)
+        assert arcs == set(expected.edges), seed
 
 
 @pytest.mark.parametrize("names", ["123", ("left hip", "pelvis", "leg 2"), ("hub", "a#1", "a#2")])
@@ -59,7 +61,9 @@ def test_separators_link_two_boards(tmp_path, names, sign):
     assert arcs_of(tmp_path / "net") == {(a, b), (b, a), (b, c), (c, b)}
 
 
-@pytest.mark.parametrize("text", ["a->b->c->a", "b <- a;\nb --> c 1,3\nc => a", "b a#x\nc b\na c"])
+@pytest.mark.parametrize(
+    "text", ["a->b->c->a", "b <- a;\nb --> c 1-3\nc => a", "b a#x\nc b 1-3\na c"]
+)
 def test_one_way_arcs_keep_their_direction(tmp_path, text):
     (tmp_path / "net").write_text(text)
     assert arcs_of(tmp_path / "net") == {("a", "b"), ("b", "c"), ("c", "a")}
@@ -207,7 +211,7 @@ def test_unquoted_names_with_a_delimiter_are_rejected(tmp_path, text):
         ("0, 1\n1, 2", {"0", "1", "2"}),
         ("leg 1,leg 2\nleg 2,leg 3", {"leg 1", "leg 2", "leg 3"}),
         ("hub,left knee\nhub,right knee", {"hub", "left knee", "right knee"}),
-        ("hub,leg 1,1\nhub,leg 2,1", {"hub", "leg 1", "leg 2"}),
+        ("hub,leg 1,0.5\nhub,leg 2,1", {"hub", "leg 1", "leg 2"}),
     ],
 )
 def test_names_keep_their_spaces_and_quoted_commas(tmp_path, text, names):
