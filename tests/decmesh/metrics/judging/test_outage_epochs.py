@@ -50,7 +50,7 @@ def test_fractions_are_those_of_all_scheduled_epochs(seed):
     agreed, held = run.epochs.agreed().sum(), len(run.epochs.number)
     assert held < 100
     assert required_value(run, "none_enabled") == np.mean(~(ticks.enabled[2::10] > 0).any(axis=1))
-    assert (required_value(run, "agreed"), measure(run, "agreed")) == (agreed / 100, agreed / held)
+    assert required_value(run, "agreed") == measure(run, "agreed") == agreed / 100
     assert required_value(run, "several_enabled") == measure(run, "several_enabled") > 0
 
 

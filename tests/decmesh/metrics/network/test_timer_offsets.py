@@ -106,10 +106,10 @@ def test_explain_removes_an_offset_as_a_whole_number_of_ticks():
 
 
 @pytest.mark.slow
-def test_drift_beyond_the_follow_up_fails_only_a_test_and_can_be_allowed():
+def test_drift_beyond_the_follow_up_fails_every_verdict_and_can_be_allowed():
     run = analysis(*CRYSTALS)
     tested = evaluate(run.trajectory.scenario, Policy(FollowUpPolicy.TEST))
-    assert run.status == "pass"
+    assert run.status == "fail"
     assert [each.kind for each in tested.counted(verdict_gate())] == ["failed-elections"]
     assert not tested.counted(verdict_gate(allow=["failed-elections"]))
 
