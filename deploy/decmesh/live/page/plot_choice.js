@@ -1,8 +1,8 @@
 // Chooses the plots to show. A plot is never squeezed: those that do not fit are off until the user turns them on.
+// Recordings side by side show the same plots.
 
 import { element } from "./chart.js";
 
-const PLOT_HEIGHT_MIN_PX = 100;
 // The button of each plot by its title. The last plots are the first to make room.
 const LABELS = new Map([
   ["Segment angles", "Angles"],
@@ -16,11 +16,18 @@ const LABELS = new Map([
 // Any other plot is a signal, which the user has asked for, so it follows the first.
 const rank = ({ title }) => (LABELS.has(title) ? [...LABELS.keys()].indexOf(title) : 0.5);
 
+let choices = [];
+/** Return the choices of all robots on the page. */
+function onPage() {
+  choices = choices.filter(({ area }) => area.isConnected);
+  return choices;
+}
+
 export class PlotChoice {
   constructor(area, onChange) {
     Object.assign(this, { area, onChange, plots: [], automatic: true, fitted: "" });
     this.buttons = Object.assign(document.createElement("span"), { className: "tl-choice", role: "group", ariaLabel: "Plots to show" });
-    area.style.setProperty("--plot-height", `${PLOT_HEIGHT_MIN_PX}px`);
+    choices.push(this);
   }
 
   add(title, figure) {
@@ -32,11 +39,18 @@ export class PlotChoice {
     return plot;
   }
 
-  choose(plot, shown) {
-    this.automatic = false;
-    this.show(plot, shown);
-    if (shown) this.scrollTo(plot);
-    this.onChange();
+  find(title) {
+    return this.plots.find((plot) => plot.title === title);
+  }
+
+  choose({ title }, shown) {
+    for (const choice of onPage()) {
+      const plot = choice.find(title);
+      choice.automatic = false;
+      if (plot) choice.show(plot, shown);
+      if (plot && shown) choice.scrollTo(plot);
+      choice.onChange();
+    }
   }
 
   show({ figure, button }, shown) {
@@ -49,20 +63,35 @@ export class PlotChoice {
     this.area.scrollTop += figure.getBoundingClientRect().top - this.area.getBoundingClientRect().top;
   }
 
-  // Shows as many plots as fit, until the user has made a choice.
+  get overflows() {
+    return this.area.scrollHeight > this.area.clientHeight;
+  }
+
+  get layout() {
+    return `${this.area.offsetWidth} ${this.area.offsetHeight} ${this.plots.length}`;
+  }
+
+  // Shows as many of the plots that all robots have as fit beside each, until the user has made a choice.
   fit() {
-    const { area } = this;
-    const layout = `${area.offsetWidth} ${area.offsetHeight} ${this.plots.length}`;
-    if (!this.automatic || (layout === this.fitted && area.scrollHeight <= area.clientHeight)) return;
-    this.fitted = layout;
-    const [first, ...others] = this.plots.toSorted((a, b) => rank(a) - rank(b));
-    // A scrollbar would wrap the captions, and could then stay although the plots fit without it.
-    area.style.overflowY = "hidden";
-    for (const plot of this.plots) this.show(plot, plot === first);
-    for (const plot of others) {
-      this.show(plot, true);
-      if (area.scrollHeight > area.clientHeight) this.show(plot, false);
+    if (!this.automatic || (this.layout === this.fitted && !this.overflows)) return;
+    const all = onPage();
+    const state = () => all.flatMap(({ plots }) => plots.map(({ figure }) => figure.hidden)).join();
+    const before = state();
+    for (const choice of all) {
+      choice.fitted = choice.layout;
+      // A scrollbar would wrap the captions, and could then stay although the plots fit without it.
+      choice.area.style.overflowY = "hidden";
+      for (const plot of choice.plots) choice.show(plot, false);
     }
-    area.style.overflowY = "";
+    const showInAll = (title, shown) => {
+      for (const choice of all) choice.show(choice.find(title), shown);
+    };
+    const common = this.plots.filter(({ title }) => all.every((choice) => choice.find(title)));
+    for (const [place, { title }] of common.toSorted((a, b) => rank(a) - rank(b)).entries()) {
+      showInAll(title, true);
+      if (place > 0 && all.some(({ overflows }) => overflows)) showInAll(title, false);
+    }
+    for (const { area } of all) area.style.overflowY = "";
+    if (state() !== before) for (const choice of all) if (choice !== this) choice.onChange();
   }
 }
