@@ -5,13 +5,13 @@ a few seconds after the legs or the trunk have moved to a low posture, and for a
 the time.
 """
 
-import time
 from math import inf
 from pathlib import Path
-from threading import Lock, Thread
+from threading import Lock
 
 import numpy as np
 
+from decmesh.live.paced_analysis import PacedAnalysis
 from decmesh.metrics.posture.collapse import OVERTURNED_RAD
 from decmesh.metrics.posture.lost_posture import FAR_RAD, SUSTAINED_S
 from decmesh.tabular.columns import Floats
@@ -21,8 +21,6 @@ from protocol.wire.status import RobotStatus
 
 FOLLOW_UP_S = SUSTAINED_S + 1.0
 """Simulated time after a motion in which it can become a collapse and reach the spool."""
-PAUSE_FACTOR = 4.0
-"""The pause after an analysis, in multiples of its duration."""
 
 
 class LiveCollapse:
@@ -34,8 +32,7 @@ class LiveCollapse:
         self._moved_to_rad: Floats | float = inf
         self._checked_s = self._follow_until_s = -inf
         """In simulated time."""
-        self._idle_until_s = -inf
-        """In wall time; infinite during an analysis."""
+        self._analysis = PacedAnalysis(self._analyse)
 
     def notes(self, status: RobotStatus) -> list[str]:
         """Return the latest result, and start another analysis if the status calls for one."""
@@ -47,14 +44,11 @@ class LiveCollapse:
             if suspect and (np.abs(lean_rad - self._moved_to_rad) > FAR_RAD).any():
                 self._moved_to_rad, self._follow_until_s = lean_rad, time_s + FOLLOW_UP_S
             outdated = self._checked_s < min(time_s, self._follow_until_s)
-            if self._spool and outdated and time.monotonic() >= self._idle_until_s:
-                self._checked_s, self._idle_until_s = time_s, inf
-                Thread(target=self._analyse, name="collapse", daemon=True).start()
+            if self._spool and outdated and self._analysis.start_if_idle():
+                self._checked_s = time_s
             return [self._line] if self._line else []
 
     def _analyse(self) -> None:
-        start_s = time.monotonic()
         line = collapse_line(self._spool, lambda _reason: None)  # The final result follows anyway.
-        now_s = time.monotonic()
         with self._lock:
-            self._line, self._idle_until_s = line, now_s + PAUSE_FACTOR * (now_s - start_s)
+            self._line = line

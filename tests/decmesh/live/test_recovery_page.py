@@ -1,0 +1,55 @@
+"""The page lists the terminal's recovery times, for a running robot and in playback."""
+
+import re
+
+import pytest
+
+from decmesh.live.lifecycle import recorded_source
+from tests.commands import decmesh
+from tests.decmesh.live.pages import NEEDS_BROWSER, live_run, served_page
+
+pytestmark = [pytest.mark.slow, NEEDS_BROWSER]
+UNPLUG = '{at_s=0.1, do="unplug", joint="hip"}, {at_s=0.18, do="plug", joint="hip"}'
+CUT = '{at_s=0.35, do="cut", link="ankle-knee", duration_s=0.1}'
+FAULTS = "--set=unattended.how=braked", f"--set=event=[{UNPLUG}, {CUT}]"
+RETURN = "0.202 s", "hip: all agree 22 ms after its return"
+REPAIR = "0.502 s", "ankle-knee: all agree 52 ms after the repair"
+
+
+def entries(page, kind="recovery"):
+    lines = page.each(f".events .{kind}", "[e.firstChild.textContent, e.lastChild.textContent]")
+    return [*map(tuple, lines)]
+
+
+def record(folder, *options):
+    return decmesh("run", "paper", "--twin", "--out", folder, *FAULTS, *options).stdout
+
+
+def test_playback_has_the_recoveries_of_the_terminal(browser, tmp_path):
+    printed = record(tmp_path / "run", "--set=run.duration_s=0.7")
+    with served_page(browser, recorded_source([tmp_path / "run"])) as page:
+        assert entries(page) == [RETURN, REPAIR]
+        assert page.visible(".events .recovery")
+    in_terminal = re.findall(r"all agree \d+ ms after \w+ \w+", printed)
+    assert in_terminal == [text.partition(": ")[2] for _, text in (RETURN, REPAIR)]
+
+
+def test_playback_reports_a_repair_without_a_recovery(browser, tmp_path):
+    record(tmp_path / "run", "--set=run.duration_s=0.48")
+    with served_page(browser, recorded_source([tmp_path / "run"])) as page:
+        assert entries(page) == [RETURN]
+        assert ("0.450 s", "ankle-knee: no correct election followed") in entries(page, "trouble")
+
+
+def test_a_running_robot_lists_each_recovery_once_it_is_known(browser, tmp_path):
+    options = *FAULTS, "--set=run.duration_s=600"
+    with live_run(browser, "paper", tmp_path / "run", *options, codes=(130,)) as page:
+        page.step(480 - page.tick())
+        page.wait_for(".events .recovery")
+        assert entries(page) == [RETURN]
+        assert "no correct election" not in page.texts(".events")[0], "it can still follow"
+        page.step(100)  # Only the spool grows; there is no further event.
+        page.wait_for(".events .recovery", "ankle-knee")
+        assert entries(page) == [REPAIR, RETURN]
+        ticks = page.each(".events li", "Number(e.dataset.tick)")
+        assert ticks == sorted(ticks, reverse=True)
