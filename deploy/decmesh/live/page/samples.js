@@ -37,15 +37,35 @@ export function continued(spans, endTick, samples, holds) {
   return all;
 }
 
-/** Continue the faults that last at `endTick` until the newest sample, and add those that began since. */
+/** Return the keys of the `sampled` faults that a fault of the server stands for. One such as `all links cut` has several. */
+function keysOf([, , name, kind], open, sampled) {
+  const isNamed = (text, [key, [label]]) => text === label || text.startsWith(`${key} `);
+  const alike = sampled.filter(([, [, other]]) => other === kind);
+  const named = alike.filter((entry) => isNamed(name, entry));
+  const keys = (named.length ? named : alike.filter((entry) => !open.some((fault) => fault[3] === kind && isNamed(fault[2], entry)))).map(([key]) => key);
+  // Samples show every cut and outage, but no push, and a trace only as its changing values.
+  return { keys, isSampled: named.length > 0 || kind === "cut" || kind === "outage" };
+}
+
+/** Continue the faults that last at `endTick` for as long as the samples show them, and add those that began since. */
 export function continuedFaults(faults, endTick, samples) {
-  const now = (samples.at(-1)?.tick ?? -1) + 1;
-  if (now <= endTick) return faults;
+  const later = samples.filter(({ tick }) => tick >= endTick);
+  if (!later.length) return faults;
   const known = samples.findLast(({ tick }) => tick < endTick) ?? samples[0];
-  const begun = new Map(samples.filter(({ tick }) => tick >= endTick).flatMap((sample) => [...sample.faults]).filter(([key]) => !known.faults.has(key)));
-  const added = [...begun].flatMap(([key, texts]) => continued([], endTick, samples, (sample) => sample.faults.has(key)).map((span) => [...span, ...texts]));
+  const open = faults.filter(([, end]) => end === endTick);
   // A fault that began just before `endTick` is both in the spool and new in the samples.
-  const isListed = ([, , , kind]) => faults.some(([first, end, , other]) => other === kind && first > known.tick && end === endTick);
-  const distinct = new Map(added.filter((fault) => !isListed(fault)).map((fault) => [`${fault}`, fault]));
-  return [...faults.map((fault) => (fault[1] === endTick ? fault.with(1, now) : fault)), ...distinct.values()];
+  const sampled = [...new Map([...known.faults, ...later[0].faults])];
+  const listed = new Set(known.faults.keys());
+  const extended = faults.map((fault) => {
+    if (fault[1] !== endTick) return fault;
+    const { keys, isSampled } = keysOf(fault, open, sampled);
+    for (const key of keys) listed.add(key);
+    const ended = isSampled ? later.findIndex((sample) => !keys.some((key) => sample.faults.has(key))) : -1;
+    return ended === 0 ? fault : fault.with(1, later.at(Math.max(ended, 0) - 1).tick + 1);
+  });
+  const added = [...new Map(later.flatMap((sample) => [...sample.faults]))].flatMap(([key, texts]) => {
+    const spans = continued([], endTick, samples, (sample) => sample.faults.has(key));
+    return spans.filter(([first]) => first > later[0].tick || !listed.has(key)).map((span) => [...span, ...texts]);
+  });
+  return [...extended, ...new Map(added.map((fault) => [`${fault}`, fault])).values()];
 }
