@@ -1,6 +1,7 @@
 // The frame loss of several links: the worst, the mean, and the two directions of the selected link.
 
 import { LineChart, search, swatch } from "./chart.js";
+import { PENDING } from "./exact_ticks.js";
 
 const SUMMARIES = ["worst link", "mean of all links"];
 
@@ -30,6 +31,8 @@ export class LossChart extends LineChart {
     const shown = points.slice(Math.max(at(scene.axis.from) - 1, 0), at(scene.axis.to) + 1);
     super.draw(shown.map((point) => this.summarised(point)), scene);
   }
+
+  showValues(point) { super.showValues(point && point !== PENDING ? this.summarised(point) : point); }
 
   summarised(point) {
     const links = point.slice(...this.linkColumns);

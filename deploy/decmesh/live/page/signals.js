@@ -2,6 +2,7 @@
 // A point is [tick, value], and holds until the next. Null is a gap, and a text is a value that no axis can show.
 
 import { colour, dashes, drawGrid, element, figure, legendKey, number, plotArea, search, stroke, surface, write } from "./chart.js";
+import { ExactTicks, PENDING } from "./exact_ticks.js";
 import { ask } from "./timeline_data.js";
 
 const PLOTS_AT_FIRST = 3;
@@ -18,8 +19,12 @@ class SignalChart {
   constructor(timeline, name, index) {
     Object.assign(this, { timeline, name, index, lines: [], values: new Map() }, figure(timeline.charts, name, `Signal ${name}`));
     this.figure.className = "tl-signal";
+    this.lag = element(this.caption, "span", "tl-note tl-lag");
     this.note = element(this.caption, "span", "tl-note");
+    this.exact = new ExactTicks((range) => this.request(range), () => timeline.redraw());
   }
+
+  request(range) { return ask("signal", { robot: this.timeline.about.index ?? 0, index: this.index, ...range }); }
 
   // One request at a time. Each ends with a redraw, which asks again if the range or the run has moved.
   async load({ from, to }) {
@@ -27,7 +32,7 @@ class SignalChart {
     const range = { from: Math.max(Math.floor(from / about.tick_s), 0), to: Math.ceil(to / about.tick_s) + 1 };
     if (this.loading || (this.summary === data.summary && this.range.from === range.from && this.range.to === range.to)) return;
     Object.assign(this, { loading: true, summary: data.summary, range });
-    const reply = await ask("signal", { robot: about.index ?? 0, index: this.index, ...range });
+    const reply = await this.request(range);
     this.lines = reply.lines ?? this.lines;
     for (const { board } of this.lines) {
       if (!this.values.has(board)) this.values.set(board, legendKey(this.caption, setup.joints[board], board));
@@ -67,12 +72,20 @@ class SignalChart {
         drawIsolated(area.pen, line, x, y);
       }
     });
-    for (const { board, points } of this.lines) {
-      // The last point only ends the line, and the spool of a running robot lags behind its clock.
-      const [end, wanted] = [points.at(-1)[0], Math.round(scene.readAt / tickS)];
-      const tick = scene.newest || wanted === end ? end - 1 : wanted;
-      const value = points[search(points, tick + 1, (point) => point[0]) - 1]?.[1];
-      write(this.values.get(board), typeof value === "string" ? value : label(value));
+    this.showValues(scene);
+  }
+
+  // The spool of a running robot lags behind its clock, so its newest values are shown with their own time.
+  // Decimation keeps the last value of a line, after which one more point ends it.
+  showValues({ newest, tick: cursorTick }) {
+    const { about, data } = this.timeline;
+    const tick = newest ? (this.lines[0]?.points.at(-1)[0] ?? 0) - 1 : cursorTick;
+    const block = newest ? this : this.exact.at(tick, data.summary.end_tick);
+    write(this.lag, tick >= 0 && tick !== cursorTick ? `at ${number(tick * about.tick_s, 9)} s` : "");
+    for (const [board, node] of this.values) {
+      const points = block?.lines?.find((line) => line.board === board)?.points ?? [];
+      const value = block === PENDING ? "…" : points[search(points, tick + 1, (point) => point[0]) - 1]?.[1];
+      write(node, typeof value === "string" ? value : label(value));
     }
   }
 }
