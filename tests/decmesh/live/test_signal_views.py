@@ -119,3 +119,13 @@ def test_the_page_offers_every_signal(browser, folder):
         page.wait_for(".tl-choice select", "More signals (1)")
         page.each(".tl-choice select", "(e.selectedIndex = 1, e.onchange())")
         page.wait_for(".tl-signal:last-child", "__proto__hip 2")
+
+
+@pytest.mark.slow
+@NEEDS_BROWSER
+def test_a_chosen_signal_appears_beside_every_recording(browser, folder):
+    with served_page(browser, recorded_source([folder, folder])) as page:
+        for robot in (".robot:first-child", ".robot:last-child"):
+            page.wait_for(f"{robot} .tl-choice select", "More signals (1)")
+        page.each(".robot:first-child .tl-choice select", "(e.selectedIndex = 1, e.onchange())")
+        page.wait_for(".robot:last-child .tl-signal:last-child:not([hidden])", "__proto__hip 2")

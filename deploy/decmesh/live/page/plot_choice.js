@@ -25,7 +25,7 @@ function onPage() {
 
 export class PlotChoice {
   constructor(area, onChange) {
-    Object.assign(this, { area, onChange, plots: [], automatic: true, fitted: "" });
+    Object.assign(this, { area, onChange, plots: [], offers: new Map(), automatic: true, fitted: "" });
     this.buttons = Object.assign(document.createElement("span"), { className: "tl-choice", role: "group", ariaLabel: "Plots to show" });
     choices.push(this);
   }
@@ -33,19 +33,24 @@ export class PlotChoice {
   add(title, figure) {
     const plot = { title, figure, button: element(this.buttons, "button", "", LABELS.get(title) ?? title) };
     plot.button.title = `Show or hide: ${title}`;
-    plot.button.onclick = () => this.choose(plot, figure.hidden);
+    plot.button.onclick = () => this.choose(title, figure.hidden);
     this.plots.push(plot);
     this.show(plot, true);
     return plot;
+  }
+
+  // `create()` adds and returns the plot, once the user has chosen it for any robot.
+  offer(title, create) {
+    this.offers.set(title, create);
   }
 
   find(title) {
     return this.plots.find((plot) => plot.title === title);
   }
 
-  choose({ title }, shown) {
+  choose(title, shown) {
     for (const choice of onPage()) {
-      const plot = choice.find(title);
+      const plot = choice.find(title) ?? choice.offers.get(title)?.();
       choice.automatic = false;
       if (plot) choice.show(plot, shown);
       if (plot && shown) choice.scrollTo(plot);

@@ -145,11 +145,7 @@ export class SignalPlots {
     const { choice } = this.timeline;
     const menu = Object.assign(element(choice.buttons, "select"), { ariaLabel: "Add the plot of a signal" });
     menu.add(new Option());
-    menu.onchange = () => {
-      const [option] = menu.selectedOptions;
-      option.remove();
-      choice.choose(this.add(option.text, Number(option.value)), true);
-    };
+    menu.onchange = () => choice.choose(menu.selectedOptions[0].text, true);
     return menu;
   }
 
@@ -158,7 +154,11 @@ export class SignalPlots {
       if (this.count < PLOTS_AT_FIRST) this.add(names[this.count], this.count);
       else {
         this.menu ??= this.createMenu();
-        this.menu.add(new Option(names[this.count], this.count));
+        const option = this.menu.appendChild(new Option(names[this.count], this.count));
+        this.timeline.choice.offer(option.text, () => {
+          option.remove();
+          return this.add(option.text, Number(option.value));
+        });
       }
     }
     if (!this.menu) return;
