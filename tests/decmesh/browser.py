@@ -123,6 +123,13 @@ class Browser:
         """Click with real mouse events, which hit whatever is on top and move the focus."""
         self.drag(selector, 0.0)
 
+    def double_click(self, selector: str) -> None:
+        """Click twice at the same place, as one gesture."""
+        x, y = self.middle(selector)
+        for count in (1, 2):
+            self.mouse("mousePressed", x, y, clickCount=count)
+            self.mouse("mouseReleased", x, y, clickCount=count)
+
     def drag(self, selector: str, right_px: float) -> None:
         """Press the mouse button on an element, move sideways and release it."""
         x, y = self.middle(selector)

@@ -12,7 +12,7 @@ import pytest
 from decmesh.cli.control.interpreter import CommandInterpreter
 from decmesh.failure import FailedError
 from decmesh.live.page_sources import PlaceholderSource
-from decmesh.live.server import PAGE, Download, PageServer, Request, command_response
+from decmesh.live.server import PAGE, PageServer, Request, command_response
 
 
 class Client:
@@ -82,13 +82,11 @@ def test_page_source_adds_routes(client: Client, monkeypatch: pytest.MonkeyPatch
 
     routes = {
         "GET echo": lambda request: request.numbers,
-        "GET file": lambda _: Download("a\r\nb.toml", "text"),
         "POST reject": reject,
     }
     monkeypatch.setattr(client.server.page_source, "routes", routes, raising=False)
     root = f"/{client.token}"
     assert client.request("GET", f"{root}/echo?a=1&b=x&c={'9' * 5000}") == (200, b'{"a":1}')
-    assert client.request("GET", f"{root}/file") == (200, b"text")
     assert client.request("POST", f"{root}/reject", "no") == (400, b'{"refused":"no"}')
     for method, path in (("POST", f"{root}/echo"), ("GET", f"{root}/reject"), ("GET", "/x/echo")):
         assert client.request(method, path)[0] == 404

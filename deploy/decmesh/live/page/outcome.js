@@ -1,5 +1,7 @@
 // The bar above a finished run: its verdict, why it ended, and the actions on its recording.
 
+import { get, post } from "./server.js";
+
 const REQUIREMENT_MARKS = { pass: ["✓", "met"], inconclusive: ["?", "inconclusive"], fail: ["✕", "violated"] };
 
 function download(name, text) {
@@ -8,10 +10,8 @@ function download(name, text) {
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
-async function request(route, options) {
-  const response = await fetch(route, options);
-  if (response.status === 404) throw new Error("The server has moved on to another run; reload the page.");
-  const answer = await response.json();
+async function accepted(request) {
+  const answer = await request;
   if (answer.refused) throw new Error(answer.refused);
   return answer;
 }
@@ -43,11 +43,11 @@ export function showOutcome(robot, index, { onRewind }) {
   const actions = {
     rewind: async () => onRewind(),
     again: async () => {
-      await request("again", { method: "POST" });
+      await accepted(post("again"));
       location.reload();
     },
     save: async () => {
-      const { text, caveats } = await request(`scenario?run=${index}`);
+      const { text, caveats } = await accepted(get(`scenario?run=${index}`));
       download(`${robot.about.name}-saved.toml`, text);
       report(caveats.length ? `Saved, but note: ${caveats.join("; ")}` : "");
     },
@@ -55,5 +55,5 @@ export function showOutcome(robot, index, { onRewind }) {
   for (const [name, action] of Object.entries(actions)) robot.find(`[data-action=${name}]`).addEventListener("click", () => attempt(action));
   robot.find(".run-name").textContent = robot.about.name;
   robot.find(".headline").textContent = "Analysing the run…";
-  attempt(async () => describe(robot, await request(`outcome?run=${index}`)));
+  attempt(async () => describe(robot, await accepted(get(`outcome?run=${index}`))));
 }

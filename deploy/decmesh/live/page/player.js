@@ -2,6 +2,8 @@
 
 import { ask } from "./timeline_data.js";
 
+const USES_SPACE = "input:not([type=range]), select, button, summary";
+
 const $ = (id) => document.getElementById(id);
 
 export class Player {
@@ -82,8 +84,8 @@ export class Player {
   }
 
   key(event) {
-    if (event.target.matches(event.key === " " ? "input, select, button, summary" : "input, select")) return;
-    if (event.key === " ") this.play(!this.playing);
+    if (event.target.matches(event.key === " " ? USES_SPACE : "input, select")) return;
+    if (event.key === " ") this.play(event.repeat ? this.playing : !this.playing);
     else if (event.key === "ArrowLeft" || event.key === "ArrowRight") {
       this.step({ dataset: { step: event.shiftKey ? "epoch" : "tick", by: event.key === "ArrowLeft" ? -1 : 1 } });
     } else return;
