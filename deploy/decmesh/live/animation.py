@@ -3,7 +3,7 @@
 The images use the same data (`decmesh.live.recorded_run`) and colours as the live page.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -20,7 +20,7 @@ from numpy.typing import NDArray
 from decmesh.atomic_file import atomic_file
 from decmesh.bodies.shapes import Shape
 from decmesh.live.gif import write_gif
-from decmesh.live.recorded_run import RecordedRun
+from decmesh.live.recorded_run import ABSENT, RecordedRun
 from decmesh.live.rendering.biped_picture import SIZE_PX, BipedPicture
 from decmesh.live.rendering.opengl import OpenGlRenderer
 from decmesh.live.rendering.simple_shapes import simple_shapes
@@ -46,7 +46,7 @@ from protocol.robot.biped import CHAIN_JOINTS, LEGS
 from protocol.robot.states import State
 
 LABELS_MAX = 6
-"""The legend of a frame has room for this many segments."""
+"""The legend of a plot has room for this many lines."""
 FRAMES_PER_S = 20
 SIZE_IN, DOTS_PER_INCH = (9.6, 5.4), 100
 """960 by 540 pixels, for slides. ffmpeg requires even dimensions."""
@@ -55,9 +55,11 @@ FRAMES_MAX = 60 * FRAMES_PER_S
 RUNNING, IMPAIRED, FAULT = (
     BOARD_COLOURS[state] for state in (State.RUNNING, State.HOLDING, State.FAULT)
 )
-KEY = "ring: enabled · orange: degraded · red: fault · white dot: centre of mass"
-BIPED_KEY = "blue: running · orange: degraded · red: fault · white: absent · small: holder"
+KEY = "ring: enabled · orange: degraded · red: fault\ncross: no board · white dot: centre of mass"
+BIPED_KEY = "blue: running · orange: degraded · red: fault\nwhite, cross: no board · small: holder"
 LINKS = {"flowing": (RUNNING, "-"), "lossy": (IMPAIRED, "--"), "cut": (FAULT, ":")}
+UNCONNECTED = PALE, ":"
+"""The look of a link with no board at one end. It carries nothing, whatever its faults."""
 ERROR_FLOOR_DEG, ERROR_TOP_DEG = 0.01, 100.0
 
 
@@ -101,30 +103,28 @@ class Film:
         """Draw the static plots: segment angles and joint torques over time."""
         run = self._run.run
         angles, torques = plots
-        names = run.scenario.link_names
-        if self._picture is not None:
-            names = tuple(name.replace("_", " ") for name in CHAIN_JOINTS)
-        for axes, (rows, values) in (
+        count = len(run.joints if self._picture is None else CHAIN_JOINTS)
+        for axes, names, (rows, values) in (
             (
                 angles,
+                run.scenario.link_names,
                 min_max(run.ticks, lambda block: np.degrees(run.rows(block).orientations_rad[:-1])),
             ),
-            (torques, min_max(run.ticks, lambda block: run.torques_nm[block])),
+            (torques, run.joints, min_max(run.ticks, lambda block: run.torques_nm[block])),
         ):
             times_s = (run.start_tick + rows) * run.tick_s
-            for segment in labelled_rows(len(names), LABELS_MAX):
+            for line in labelled_rows(count, LABELS_MAX):
                 line_style = {
-                    "color": board_colour(segment, len(names)),
-                    "label": names[segment],
-                    "linestyle": "--" if self._picture and segment in LEGS[1] else "-",
+                    "color": board_colour(line, count),
+                    "label": names[line].replace("_", " ") if self._picture else names[line],
+                    "linestyle": "--" if self._picture and line in LEGS[1] else "-",
                 }
-                axes.plot(times_s[:, segment], values[:, segment], **line_style)
+                axes.plot(times_s[:, line], values[:, line], **line_style)
+            axes.set_xlim(time_limits_s(run))
+            add_legend(axes, loc="best", ncols=3)
         angles.set_title("Segment angles (°)", loc="left")
         torques.set_title("Joint torques (N m)", loc="left")
         torques.set_xlabel("Time (s)")
-        add_legend(torques, loc="best", ncols=3)
-        for axes in plots:
-            axes.set_xlim(time_limits_s(run))
 
     def _draw_body(self, robot: RobotView) -> None:
         axes, reach_m = self._body, self._reach_m
@@ -164,12 +164,13 @@ class Film:
         axes.set(ylim=(-0.6, len(rows) - 0.4), xlim=(-0.6, 4.6))
         axes.set_axis_off()
         axes.set_title("Election: the joint with the largest error is enabled", loc="left")
-        for link in robot.links:
-            _draw_link(axes, link, (0.0, rows[link.sender]), (0.0, rows[link.receiver]))
+        _draw_links(axes, robot, {joint: (0.0, row) for joint, row in rows.items()})
         for i, board in enumerate(robot.boards):
             _draw_board(axes, (0.0, i), board, size=11.0)
             axes.text(0.35, i, board.joint, va="center")
-            if board.rounds:
+            if board.state == ABSENT:
+                axes.text(1.4, i, "no board", va="center")
+            elif board.rounds:
                 _draw_error(axes, i, board)
 
     def _draw_leg_networks(self, robot: RobotView) -> None:
@@ -183,8 +184,7 @@ class Film:
             joint: (-0.6 if i // rows else 0.6, float(i % rows))
             for i, joint in enumerate(CHAIN_JOINTS)
         }
-        for link in robot.links:
-            _draw_link(axes, link, places[link.sender], places[link.receiver])
+        _draw_links(axes, robot, places)
         for board in robot.boards[: len(places)]:
             x, y = places[board.joint]
             _draw_board(axes, (x, y), board, size=11.0)
@@ -202,17 +202,33 @@ def _caption(axes: Axes, robot: RobotView, key: str) -> None:
 def _draw_board(
     axes: Axes, position: tuple[float, float], board: BoardView, *, size: float
 ) -> None:
-    """Draw a dot in the colour of the board's state, with a ring if it is enabled."""
+    """Draw a dot in the colour of the board's state, with a ring if it is enabled.
+
+    A joint without a board gets a cross.
+    """
+    if board.state == ABSENT:
+        axes.plot(*position, "X", color=INK, markeredgecolor="white", markersize=size, zorder=4)
+        return
     if board.enabled:
         axes.plot(
             *position, "o", color="white", markeredgecolor=INK, markersize=1.5 * size, zorder=3
         )
-    colour = BOARD_COLOURS[STATES.get(board.state, 0)]
+    colour = BOARD_COLOURS[STATES[board.state]]
     axes.plot(*position, "o", color=colour, markeredgecolor=INK, markersize=size, zorder=4)
 
 
-def _draw_link(axes: Axes, link: LinkView, sender: PointM, receiver: PointM) -> None:
-    colour, line = LINKS[link.look]
+def _draw_links(axes: Axes, robot: RobotView, places: Mapping[str, PointM]) -> None:
+    absent = {board.joint for board in robot.boards if board.state == ABSENT}
+    for link in robot.links:
+        is_connected = absent.isdisjoint((link.sender, link.receiver))
+        _draw_link(axes, link, places, is_connected=is_connected)
+
+
+def _draw_link(
+    axes: Axes, link: LinkView, places: Mapping[str, PointM], *, is_connected: bool
+) -> None:
+    sender, receiver = places[link.sender], places[link.receiver]
+    colour, line = LINKS[link.look] if is_connected else UNCONNECTED
     bend = -0.35 / max(abs(receiver[1] - sender[1]), 1.0) ** 0.5
     if link.spare:  # Both directions pass the boards on the side that has no labels.
         bend = (-0.55 if receiver[1] > sender[1] else 0.7) * (-1.0 if sender[0] < 0.0 else 1.0)
@@ -220,7 +236,7 @@ def _draw_link(axes: Axes, link: LinkView, sender: PointM, receiver: PointM) -> 
         sender,
         receiver,
         connectionstyle=f"arc3,rad={bend}",
-        arrowstyle="->",
+        arrowstyle="->" if is_connected else "-",
         color=colour,
         linestyle=line,
         shrinkA=9,
