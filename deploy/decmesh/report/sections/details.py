@@ -1,14 +1,16 @@
 """Run details: one fact or result per row, and one column per run."""
 
 from collections.abc import Callable, Sequence
+from functools import partial
 
 import numpy as np
 
 from decmesh.metrics.network.latency import Distribution, spread, ticks_ns
-from decmesh.metrics.network.link_counts import MISSED, total
+from decmesh.metrics.network.link_counts import total
 from decmesh.metrics.posture.chatter import chatter_clauses
 from decmesh.metrics.posture.indices import NEVER, Elections
 from decmesh.recording.delivery_status import DeliveryStatus
+from decmesh.report.delivery import delivery_label, listed_statuses
 from decmesh.report.page import PageTable, Section
 from decmesh.report.runs import ReportedRun, by_leg
 from decmesh.report.sections.run_table import NONE
@@ -29,12 +31,15 @@ DIGITS = 12
 def run_details(runs: Sequence[ReportedRun]) -> Section:
     """Build the table of settings and results, with one column per run."""
     header = ["", *(run.label for run in runs)]
+    statuses = listed_statuses(link for run in runs for link in run.analysis.link_counts)
+    frames = {_frames_name(each): partial(_frames, status=each) for each in statuses}
+    rows: dict[str, Callable[[ReportedRun], str]] = {**FACTS, **frames, **LAST_FACTS}
     facts = PageTable(
         "Summary",
         "Settings and main results of each run. Runs with the same trajectory hash have "
         "bit-identical motion.",
         header,
-        [[name, *map(format_cell, runs)] for name, format_cell in FACTS.items()],
+        [[name, *map(format_cell, runs)] for name, format_cell in rows.items()],
         text_columns=frozenset(range(len(header))),
     )
     return Section("glance", "Run details", [facts])
@@ -149,12 +154,15 @@ def _ms(distribution: Distribution | None) -> str:
     return f"{distribution.p50 / 1e6:.2f} ms (p50), {distribution.p99 / 1e6:.2f} ms (p99)"
 
 
-def _frames(run: ReportedRun, *statuses: DeliveryStatus) -> str:
+def _frames_name(status: DeliveryStatus) -> str:
+    return f"frames {'with ' * (status is DeliveryStatus.NOBODY)}{delivery_label(status)}"
+
+
+def _frames(run: ReportedRun, status: DeliveryStatus) -> str:
     sent, deliveries = total(run.analysis.link_counts)
     if not sent:
         return NONE
-    frames = sum(deliveries[delivery] for delivery in statuses)
-    return f"{frames:,} ({100.0 * frames / sent:.2f} %)"
+    return f"{deliveries[status]:,} ({100.0 * deliveries[status] / sent:.2f} %)"
 
 
 def _arithmetic(run: ReportedRun) -> str:
@@ -191,9 +199,9 @@ FACTS: dict[str, Callable[[ReportedRun], str]] = {
     "frames sent": lambda run: (
         NONE if run.in_realtime else f"{total(run.analysis.link_counts)[0]:,}"
     ),
-    "frames on time": lambda run: _frames(run, DeliveryStatus.HEARD),
-    "frames late": lambda run: _frames(run, DeliveryStatus.LATE),
-    "frames lost": lambda run: _frames(run, *MISSED),
+}
+"""The rows above those that count the frames of each delivery status."""
+LAST_FACTS: dict[str, Callable[[ReportedRun], str]] = {
     "wall time per tick": _tick,
     "deadlines missed": _missed,
     "trajectory hash": lambda run: run.recording.trajectory.state_sha256[:DIGITS],

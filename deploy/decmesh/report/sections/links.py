@@ -11,7 +11,7 @@ from decmesh.metrics.network.link_counts import SENT_STATUSES, LinkCounts
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.report.charts import distributions as charts
 from decmesh.report.charts.distributions import log_limits
-from decmesh.report.delivery import delivery_label, listed_links
+from decmesh.report.delivery import delivery_label, listed_links, listed_statuses
 from decmesh.report.page import Block, Figure, PageTable, Section
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, remarks
@@ -46,8 +46,6 @@ MEANINGS = {
     ),
     DeliveryStatus.PENDING: "the recording ends before it was due",
 }
-ALWAYS_COUNTED = {DeliveryStatus.HEARD, DeliveryStatus.LATE, DeliveryStatus.LOST}
-"""Statuses that get a column even if no frame has them."""
 LINK_ROWS_MAX = 25
 """Tables with more rows are collapsed."""
 NO_SHARED_CLOCK = (
@@ -174,14 +172,7 @@ def _latency_figures(
 
 
 def _links_table(runs: Sequence[ReportedRun], linked: Sequence[ReportedRun]) -> PageTable:
-    occurring = {
-        delivery
-        for run in linked
-        for link in run.analysis.link_counts
-        for delivery in SENT_STATUSES
-        if link.deliveries[delivery]
-    }
-    used = [delivery for delivery in SENT_STATUSES if delivery in occurring | ALWAYS_COUNTED]
+    used = listed_statuses(link for run in linked for link in run.analysis.link_counts)
     rows = [
         (
             run,
