@@ -6,10 +6,10 @@ resources: styles are inline, images are `data:` URLs, and there are no scripts.
 
 import base64
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from importlib.resources import files
 from itertools import groupby
-from typing import Literal
+from typing import Literal, Self
 
 from jinja2 import Environment, StrictUndefined
 
@@ -84,6 +84,16 @@ class PageTable:
     def stacked(self) -> bool:
         """Whether the table is too wide for a phone, where its cells are stacked instead."""
         return len(self.header) > NARROW_MAX
+
+    def without_empty_columns(self) -> Self:
+        """Return the table without the columns that are empty in every row."""
+        kept = [i for i in range(len(self.header)) if any(row[i] for row in self.rows)]
+        return replace(
+            self,
+            header=[self.header[i] for i in kept],
+            rows=[[row[i] for i in kept] for row in self.rows],
+            text_columns=frozenset(new for new, i in enumerate(kept) if i in self.text_columns),
+        )
 
     def cell_kind(self, column: int, text: str) -> str:
         """Return the CSS class of a cell."""
@@ -203,6 +213,8 @@ class Page:
     comparison: Comparison | None = None
     distributions: Figure | Remark | None = None
     """The rounds and latency of all runs of a comparison, or the reason for their absence."""
+    motion_files: Sequence[str] = ()
+    """The names of the animation and the stills, which are in the folder of the page."""
 
     def is_open(self, section: Section) -> bool:
         """Return whether a section of a comparison is unfolded at first."""

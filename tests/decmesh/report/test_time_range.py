@@ -1,5 +1,8 @@
 """The report and playback of a time range agree with those of the whole run."""
 
+import re
+from pathlib import Path
+
 import pytest
 
 from decmesh.live.recorded_run import RecordedRun
@@ -58,7 +61,25 @@ def test_the_command_reports_a_single_tick(folder):
     assert "from 3.05 s to 3.051 s" in (folder / "report.html").read_text(encoding="utf-8")
 
 
-def test_a_still_outside_the_range_is_rejected(folder):
-    result = decmesh("report", folder, "--start", "3s", "--still", "1s")
+@pytest.mark.parametrize(
+    ("options", "problem"),
+    [
+        ("--start 3s --still 1s", "1 s is outside the time range; choose a time from 3 s to 10 s"),
+        ("--still 19s", "19 s is outside the run; choose a time from 0 s to 10 s"),
+        ("--end 20s --still 10.001s", "10.001 s is outside the run"),
+    ],
+)
+def test_a_still_outside_the_report_is_rejected(folder, tmp_path, options, problem):
+    result = decmesh("report", folder, *options.split(), "--out", tmp_path / "out")
     assert result.returncode == 2
-    assert "outside the time range" in result.stderr
+    assert problem in result.stderr
+    assert not (tmp_path / "out").exists()
+
+
+def test_the_report_links_to_its_animation_and_stills(folder, tmp_path):
+    out = tmp_path / "new"
+    options = "--start", "9.9s", "--animation", "--still", "10s", "--out", out
+    assert decmesh("report", folder, *options).returncode == 0
+    links = re.findall(r'<a href="([^#].*?)"', (out / "report.html").read_text(encoding="utf-8"))
+    assert [Path(link).stem for link in links] == ["still-10s", "motion"]
+    assert all((out / link).is_file() for link in links)

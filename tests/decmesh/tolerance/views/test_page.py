@@ -1,5 +1,6 @@
 """The page of a stress test names violated requirements and has no plot without a failure."""
 
+import re
 from html import unescape
 
 import pytest
@@ -50,3 +51,15 @@ def test_results_without_a_failure_are_tabulated_but_not_plotted() -> None:
     assert [section.anchor for section in page.sections] == ["tolerance", "loss"]
     assert ("<img" in html, "<details" in html) == (False, False)
     assert "no failure up to 1 s in 3 runs" in html
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", [None, "stuck"])
+def test_the_type_column_appears_only_if_a_failure_has_a_type(fault) -> None:
+    rows = [
+        failing_row("cut", "knee-hip", 0.25),
+        failing_row("sensor", "hip", 0.5, sensor_fault=fault),
+    ]
+    html = stress_page(result(tolerance=rows)).html()
+    assert ("Type" in re.findall(r"<th .*?>(.*?)</th>", html)) == bool(fault)
+    assert '<th class="short">Failure</th><th class="n">Runs</th>' in html
