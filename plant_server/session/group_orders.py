@@ -64,7 +64,9 @@ def without_empty_sockets(
     remaining = [
         command
         for command in commands
-        if isinstance(command, LinkRepair) or all(map(empty.isdisjoint, command.pairs))
+        if isinstance(command, LinkRepair)
+        or not command.pairs  # All links.
+        or any(map(empty.isdisjoint, command.pairs))
     ]
     if not remaining:
         names = ", ".join(plant.config.joints[i] for i in commands[0].pairs[0] if i in empty)

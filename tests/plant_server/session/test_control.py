@@ -342,6 +342,8 @@ def test_the_status_reports_board_states_and_awaited_boards() -> None:
         "counters": Counters()._asdict(),
     }
     healthy |= {"reference_rad": 0.0, "election": None}
+    sensors = [tuple(board.pop("sensors")) for board in status["boards"]]
+    assert sensors == list(lockstep.plant.config.sensors)
     assert status["boards"] == [
         {"joint": "ankle", "incarnation": 1, **healthy, **running},
         {"joint": "knee", "incarnation": 2, **healthy, **syncing},

@@ -5,6 +5,7 @@ from itertools import count, product
 from zlib import decompress
 
 import pytest
+from msgspec.structs import replace
 
 from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
@@ -15,6 +16,7 @@ from protocol.robot.body_changes import Load
 from protocol.robot.events import (
     Admission,
     Command,
+    LinkChange,
     Plug,
     Push,
     ReferenceChange,
@@ -159,3 +161,25 @@ def test_a_board_whose_process_is_ending_counts_as_unplugged():
     robot.control.watch.plugs.begin(KNEE, "unplug", 0.0)
     assert "knee" in robot.send(Unplug(KNEE))["refused"]
     assert robot.send(Plug(KNEE)) == {"tick": 1}
+
+
+@pytest.mark.parametrize("ticks", [None, 50])
+def test_a_fault_of_the_cable_to_an_empty_socket_needs_a_queued_module(ticks):
+    robot = PausedRobot(replace(SCENARIO, events=()))
+    cut = LinkChange(((2, NECK), (NECK, 2)), {"cut": 1.0})
+    order = cut if ticks is None else TimedOrder(ticks, values_of(cut))
+    assert "neck is an empty socket" in robot.send(order)["refused"]
+    assert "tick" in robot.send(LinkChange((), cut.changes)), "all links"
+    robot.send(HEAD)
+    assert "tick" in robot.send(order)
+
+
+def test_only_the_commands_of_clients_are_pending_and_only_until_they_act():
+    robot = PausedRobot()
+    robot.plant.command_queue.add(20, PUSH)
+    robot.send(TimedOrder(50, values_of(Unplug(KNEE))))
+    robot.send(PUSH)
+    unplug, push = robot.send(STATUS)["pending"]
+    assert (unplug, push[:13]) == ("knee: unplug requested", "shank: pushed")
+    robot.step(5)
+    assert "pending" not in robot.send(STATUS)
