@@ -1,0 +1,47 @@
+"""The page waits for a plant that does not answer, and ends only with the plant."""
+
+import psutil
+import pytest
+
+from decmesh.launch.control_client import ControlClient, LiveError, find_rig
+from tests.decmesh.live.pages import NEEDS_BROWSER, live_run
+from tests.system.rig import eventually
+
+pytestmark = [pytest.mark.slow, pytest.mark.processes, NEEDS_BROWSER]
+
+
+def plant_process(port):
+    """Return the descendant of this process that listens on a port."""
+    for child in psutil.Process().children(recursive=True):
+        if child.status() != psutil.STATUS_ZOMBIE and any(
+            each.status == psutil.CONN_LISTEN and each.laddr.port == port
+            for each in child.net_connections()
+        ):
+            return child
+    raise AssertionError(f"no process listens on port {port}")
+
+
+def test_the_page_is_live_again_after_a_stall(browser, tmp_path):
+    folder = tmp_path / "run"
+    with live_run(browser, "paper", folder, codes=[130]) as page:
+        page.command("pace 0.01", "paused")
+        page.click("#pause")
+        page.wait_for("#mode", "Live")
+        rig = find_rig(str(folder.resolve()))
+        plant = plant_process(rig.address(0).port)
+        with ControlClient(rig) as client:
+            plant.suspend()
+            try:
+                page.wait_for("#notice", "The plant does not answer")
+                with pytest.raises(LiveError):  # So the page's earlier request has timed out too.
+                    client.status()
+                browser.open(browser.evaluate("location.href"), 1280, 800)
+                page.wait_for("#mode", "No answer")
+                stalled_tick = page.tick()
+            finally:
+                plant.resume()
+        page.wait_for("#mode", "Live")
+        assert not page.visible("#notice")
+        eventually(lambda: page.tick() > stalled_tick)
+        page.click("[data-command=stop]")
+        page.wait_for(".headline", "stopped")
