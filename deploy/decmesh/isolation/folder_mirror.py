@@ -19,6 +19,8 @@ from pathlib import Path
 
 from decmesh.protected_files import own_reads
 
+PREFIX = "decmesh-repeat-"
+"""The start of the name of each scratch folder."""
 COPIES_MAX, BYTES_MAX = 1000, 64_000_000
 """The files and folders that are copied, and their total size."""
 ENTRIES_MAX = 10_000
@@ -198,3 +200,9 @@ def _modified_ns(path: Path) -> int:
     with suppress(OSError):
         return path.lstat().st_mtime_ns
     return 0
+
+
+def original_path(path: Path) -> Path:
+    """Return the user's file that a resolved path in a scratch folder stands for."""
+    root = next((each for each in path.parents if each.name.startswith(PREFIX)), None)
+    return path if root is None else Path(path.anchor, path.relative_to(root))
