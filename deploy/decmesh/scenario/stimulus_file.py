@@ -32,6 +32,21 @@ FACTORS = {
     "": {"": 1.0},
 }
 """The unit suffixes of a column name and their conversion factors, by SI unit."""
+OTHER_FORCE_UNITS = (
+    "_kn",
+    "_mn",
+    "_dan",
+    "_lb",
+    "_lbs",
+    "_lbf",
+    "_kgf",
+    "_knm",
+    "_kn_m",
+    "_mnm",
+    "_ncm",
+    "_nmm",
+)
+"""The values of a wrench are plain factors, so such a unit would be ignored."""
 
 
 class SampledColumn(NamedTuple):
@@ -95,6 +110,11 @@ def _parse_column(text: str, name: str, column: str, unit: str) -> SampledColumn
         raise ResolutionError(
             f"stimulus.column: {name}: {table.names[value_index]!r} has no valid unit suffix;"
             f" the name must end in {' or '.join(FACTORS[unit])}"
+        )
+    if not unit and f"_{keys[value_index]}".endswith(OTHER_FORCE_UNITS):
+        raise TableError(
+            f"the unit of {table.names[value_index]!r} is not converted; save the values in N or"
+            " N m, or remove the unit from the name and put its factor into the event"
         )
     for used in (time_index, value_index):
         if table.names.count(table.names[used]) > 1:

@@ -153,3 +153,10 @@ def test_a_changed_file_is_parsed_again(tmp_path):
     for value in (1, 2):
         (tmp_path / "f.csv").write_text(f"time_s,x_m\n0,0\n1,{value}\n")
         assert read_column("f.csv", "", unit="m", folders=[tmp_path]).values == [0, value]
+
+
+@pytest.mark.parametrize("name", ["force_kN", "Force (lbf)", "moment [kN m]"])
+def test_a_force_in_another_unit_is_rejected(tmp_path, name):
+    (tmp_path / "f.csv").write_text(f"time_s,{name}\n0,0\n0.1,0.02\n")
+    with pytest.raises(ResolutionError, match="is not converted; save the values in N"):
+        read_column("f.csv", "", unit="", folders=[tmp_path])

@@ -61,7 +61,7 @@ INTEGER_SUMS = {
     "protocol/robot/structure.py": 1,
     "protocol/wire/floods.py": 2,
     "deploy/decmesh/scenario/stimulus_file.py": 1,
-    "deploy/decmesh/scenario/traces/gaps.py": 1,
+    "deploy/decmesh/scenario/traces/gaps.py": 3,
     "deploy/decmesh/scenario/traces/ping_log.py": 1,
     "deploy/decmesh/scenario/traces/steps.py": 1,
 }

@@ -44,6 +44,12 @@ _ONE_WAY = re.compile("delay|latency|owd|one_?way")
 _PROBABILITY = re.compile("^loss$|prob|fraction|ratio")
 _MINUTES = re.compile(r"(\d{1,6}):([0-5]\d)([.,]\d+)?")
 _PERCENT = re.compile("%|percent|pct", re.IGNORECASE)
+_OTHER_UNIT = re.compile(
+    r"(?:delay|latency|latencies|rtt|trips?|units?)\W+(?:(?:are|is|in)\W+)*"
+    r"((?:micro|nano)?sec(?:onds?)?|[un\u00b5\u03bc]s(?:ec)?|s)\b",
+    re.IGNORECASE,
+)
+"""As in the comment `# latency in microseconds`."""
 
 
 def _with_units(*names: str) -> dict[str, float | None]:
@@ -79,6 +85,8 @@ def parse_csv_table(text: str, choice: DelayColumn) -> Trace:
     if choice.name is not None and column_key(choice.name) in keys:
         delay_keys = {column_key(choice.name): None}
     delay = _column(table, delay_keys, "delay_ms", "choose it with trace_column")
+    if choice.unit is None and keys[delay].rpartition("_")[2] not in UNITS_S:
+        _check_titles(text, table, delay)
     time = _column(table, TIMES.keys() - {keys[delay]}, "time_s", "rename the columns")
     unused = set(range(len(keys))) - {time, delay}
     check_one_host(table, unused)
@@ -121,6 +129,17 @@ def _unknown_header(text: str, choice: DelayColumn) -> TableError:
         f"the header {header} has no known delay column; set trace_column to its name, or rename"
         f" it rtt_ms for a round trip or delay_ms for one way; expected {expected}"
     )
+
+
+def _check_titles(text: str, table: NumberTable, delay: int) -> None:
+    """Reject a delay that would be read as milliseconds, although a title names another unit."""
+    titles = text.split("\n", table.rows[0].line)[: table.rows[0].line - 2]
+    found = _OTHER_UNIT.search("\n".join(titles))
+    if found and not DELAYS.get(column_key(table.names[delay])):
+        raise TableError(
+            f"{table.names[delay]!r} has no unit, but a line above it names {found[1]!r}; add the"
+            " unit to the column's name, or set trace_unit"
+        )
 
 
 def _with_unit_row(table: NumberTable) -> NumberTable:

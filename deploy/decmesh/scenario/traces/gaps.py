@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
-from math import isclose, log10
+from math import isclose
 
 from decmesh.scenario.traces.samples import Sample, median_low
 from decmesh.tabular.table_rows import TableError
@@ -73,7 +73,7 @@ def _slower_rows(gaps: dict[int, float]) -> set[int]:
 def _can_be_rounding(gaps: dict[int, float], interval_s: float) -> bool:
     """Return whether the interval is one decimal digit, and single gaps recur evenly."""
     rows = [row for row, multiple in gaps.items() if round(multiple - 1, 2) == 1]
-    if len(rows) < ROUNDING_GAPS_MIN or not round(log10(interval_s), 3).is_integer():
+    if len(rows) < ROUNDING_GAPS_MIN or not f"{interval_s:.2e}".startswith("1.00e"):
         return False
     distances = [later - earlier for earlier, later in pairwise(rows)]
     usual = median_low(distances)

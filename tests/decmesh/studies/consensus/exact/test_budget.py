@@ -87,4 +87,4 @@ def test_seven_boards_are_rejected_before_the_search(tmp_path):
         decmesh.measure_consensus(boards=7, exact=True)
     (path := tmp_path / "ring.txt").write_text("".join(f"{i} {(i + 1) % 7}\n" for i in range(7)))
     with pytest.raises(decmesh.FailedError, match=r"has 7 boards.*at most 6"):
-        decmesh.measure_consensus(graph=path, exact=True)
+        decmesh.measure_consensus(graph=path, edges="undirected", exact=True)
