@@ -83,7 +83,8 @@ def test_a_rule_with_parameters_and_imports_works_from_the_output_folder(project
     file = project / scenarios("team.rules:Margin/margin=0.15", project)["several winners"]["file"]
     command = "run", file.name, "--twin", "--no-mcap"
     assert decmesh(*command, cwd=file.parent).returncode == ExitCode.VIOLATED
-    (project / "team/rules.py").write_text(RULES.replace("self.margin))", "0.0))"))
+    faulty = "within(now.urgency, self.best.urgency, self.margin)"
+    (project / "team/rules.py").write_text(RULES.replace(faulty, "self.best.board == self.board"))
     assert decmesh(*command, cwd=file.parent).returncode == ExitCode.OK
 
 
