@@ -135,7 +135,7 @@ def test_a_stopped_strict_run_is_inconclusive_until_it_is_followed_up(robot, rec
 def test_a_killed_follow_up_leaves_run_and_recording_inconclusive(tmp_path):
     (tmp_path / "law.py").write_text(KILLED_LATER)
     command = "run paper --twin --strict --duration 1 --set board.hip.controller=law:Law --out out"
-    assert decmesh(*command.split(), cwd=tmp_path).returncode == 0
+    assert decmesh(*command.split(), cwd=tmp_path).returncode == ExitCode.INCONCLUSIVE
     assert summary_in(tmp_path / "out")["status"] == load(tmp_path / "out").status == "inconclusive"
 
 

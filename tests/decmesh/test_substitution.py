@@ -19,7 +19,7 @@ KIND = "substituted-board"
 PROGRAM = {"board.hip.command": ["false"]}
 OPTIONS = "--set", 'board.hip.command=["false"]', "--set", "run.duration_s=0.3"
 GATES = [
-    ((), ExitCode.OK),
+    ((), ExitCode.INCONCLUSIVE),
     (("--strict",), ExitCode.WARNED),
     (("--require", "fell == 0"), ExitCode.VIOLATED),
 ]

@@ -5,6 +5,7 @@ import json
 import pytest
 
 import decmesh
+from tests.commands import ONLY_TICKS
 from tests.commands import decmesh as command
 
 EVENTS = """event=[
@@ -24,6 +25,7 @@ EVENTS = """event=[
 def test_every_kind_of_event_is_hashed_alike(base, tmp_path):
     file = tmp_path / "robot.toml"
     file.write_text(f'extends = "{base}"\n{EVENTS}\n[run]\nduration_s = 0.1\n')
-    done = command("run", file, "--twin", "--json", "--out", tmp_path / "run")
+    options = *ONLY_TICKS, "--allow=sole-exceeded"  # The foot of `hardware` tips.
+    done = command("run", file, "--twin", *options, "--json", "--out", tmp_path / "run")
     assert done.returncode == 0, done.stderr
     assert decmesh.run(file).summary["logical_sha256"] == json.loads(done.stdout)["logical_sha256"]
