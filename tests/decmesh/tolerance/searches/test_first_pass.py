@@ -128,13 +128,13 @@ def test_a_stopped_test_keeps_its_failures_and_resumes_to_the_same_result(stress
     assert runs + robot.runs == uninterrupted.runs
 
 
-@pytest.mark.parametrize("missing", [1, 2], ids=["extension", "fault-free follow-up"])
-def test_a_claim_does_not_hold_without_the_last_runs(stress, missing):
+@pytest.mark.parametrize(("missing", "runs"), [(1, 68), (2, 67)], ids=["extension", "trial"])
+def test_a_claim_does_not_hold_without_the_last_runs(stress, missing, runs):
     options = {"claims": CLAIMS["claims"][:1]}
     whole = stress(robot := Robot(), options)
     assert whole.claims_hold
     (claim,) = stress(Robot(), options, deadline=robot.runs - missing).claims
-    assert (claim.status, claim.complete, claim.runs) == ("unconfirmed", False, 68)
+    assert (claim.status, claim.complete, claim.runs) == ("unconfirmed", False, runs)
 
 
 def test_the_terminal_names_a_requirement_that_the_table_has_no_room_for():
