@@ -107,6 +107,22 @@ def test_a_resumed_test_reuses_only_matching_runs(tmp_path: Path) -> None:
     assert "no fault was tested" in allowed.checks[0].message
 
 
+def test_a_fault_at_rest_tests_the_election_but_not_the_body(tmp_path: Path) -> None:
+    file = tmp_path / "robot.toml"
+    file.write_text(
+        'extends = "chain"\nbody.modules = 3\nsocket = []\nrun.duration_s = 1\n'
+        'board."*" = { initial_deg = 0, reference_deg = 0 }\nrequire = ["leaderless_ms <= 10"]\n'
+        'event = [{at_s = 0.35, do = "unplug", joint = "leader", duration_s = 0.2}]\n'
+    )
+    run, gap = test(file, out=tmp_path / "a", workers=1).checks
+    assert (run.status, gap.status) == ("inconclusive", "fail")
+    assert "had no effect on the body" in run.message
+    run, gap = test(file, set={"allow": ["lost-event"]}, out=tmp_path / "b", workers=1).checks
+    assert "caused by" in gap.message
+    assert "with 1 fault at rest" in run.message
+    assert "no fault was tested" not in run.message
+
+
 @pytest.mark.usefixtures("_forked_workers")
 def test_two_legs_get_the_rounds_that_the_slower_leg_needs(tmp_path: Path) -> None:
     pytest.importorskip("mujoco")
