@@ -13,11 +13,18 @@ ROBOTS = {
     "chain5": 'extends = "chain"\nbody.modules = 5\nsocket = []\nelection.rounds = 10',
 }
 SAFE, LIVE = ["overlap_ms == 0", "leaderless_ms <= 3000"], ["leaderless_ms <= 3000"]
-PROMISES = {"raft": SAFE, "lease_rule": SAFE, "flood_rule": LIVE, "other_rules": LIVE}
+PROMISES = {
+    "raft": SAFE,
+    "lease_rule": SAFE,
+    "trial_vote_rule": SAFE,
+    "flood_rule": LIVE,
+    "other_rules": LIVE,
+}
 """The requirements that the author of each module states."""
 CORRECT = (
     "raft:Raft",
     "lease_rule:Lease",
+    "trial_vote_rule:PreVote",
     "flood_rule:Sticky",
     "other_rules:RoundRobin",
     "other_rules:SpanningTree",
@@ -32,6 +39,7 @@ UNSEEN_MISTAKES = {
     "lease_rule:StampsUptime": "ring",
     "lease_rule:PromiseNotRenewed": "ring",
     "lease_rule:AssumesBid": "ring",
+    "trial_vote_rule:StaleTerm": "ring",
     "flood_rule:StampsOnReceipt": "ring",
     "flood_rule:NoTieBreak": "ring",
     "flood_rule:NeverStepsDown": "ring",

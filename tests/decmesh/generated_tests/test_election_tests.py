@@ -51,7 +51,8 @@ def test_each_robot_gets_all_tests_that_suit_it(tmp_path, keys):
     plan, _ = plan_for(tmp_path, keys)
     assert [each.name for each in plan.omissions] == [f"election-{n}.toml" for n in FITS[keys]]
     for test in plan.tests:
-        assert "Reveals" in test.description
+        assert " must " in test.description
+        assert "Reveals" not in test.description
         assert all(events.comment for events in test.events)
 
 
@@ -77,6 +78,8 @@ def test_the_limits_follow_the_promises_of_the_scenario(
     limits = upper_limits(failover.resolve(written).requirements)
     assert (limits.get("overlap_ms"), limits.get("leaderless_ms")) == (overlap_ms, gap_ms)
     assert resolved(written).requirements == tuple(require)
+    assert ("must take over" in failover.description) == (gap_ms is not None)
+    assert ("must not overlap" in failover.description) == (overlap_ms in (0, 5))
 
 
 @pytest.mark.slow
@@ -132,6 +135,16 @@ def test_a_leader_that_never_steps_down_is_traced_to_one_cut(tmp_path):
     assert ("caused by" in message, "offset" in message) == (True, False)
     (event,) = explained_events(tmp_path, "tests/election-partitions.toml")
     assert (event["do"], event["link"]) == ("cut", "hip")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("rule", "code"), [("PreVote", ExitCode.OK), ("StaleTerm", ExitCode.VIOLATED)]
+)
+def test_a_leader_must_return_after_a_restart_in_a_bare_majority(tmp_path, rule, code):
+    corpus.write_robot(tmp_path, f"trial_vote_rule:{rule}", "ring")
+    generate(tmp_path)
+    assert run_tests(tmp_path, "tests/election-failover.toml").returncode == code
 
 
 def explained_events(folder, file):

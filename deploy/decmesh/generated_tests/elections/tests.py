@@ -1,4 +1,8 @@
-"""The tests of a custom election rule, one function each."""
+"""The tests of a custom election rule, one function each.
+
+A description states the stimulus and the demand. It names no cause, because a failure prints it,
+and many different mistakes fail the same test.
+"""
 
 from collections.abc import Callable
 from functools import partial
@@ -10,6 +14,7 @@ from decmesh.generated_tests.elections import schedules
 from decmesh.generated_tests.elections.bench import HEAVY, Bench
 from decmesh.generated_tests.elections.network import Network
 from decmesh.generated_tests.elections.schedules import (
+    REBOOT_EPOCHS,
     TARGETS_MAX,
     TURN_EPOCHS,
     Fault,
@@ -37,21 +42,21 @@ ALL_TESTS = "the election tests"
 WRAP = 2**16
 FREE_TIMERS = "free timers never meet again after a restart"
 NOT_SAFE = "the scenario does not require overlap_ms == 0"
+WITHOUT_FAULTS = "The boards must agree on one leader."
+AFTER_FAULTS = "A single leader must return after the faults."
+IN_TIME = "A leader must take over in time after each fault."
 Test = GeneratedFile | Omission
 
 
 def at_rest(bench: Bench) -> Test:
     """No fault, and no urgency."""
-    description = "All urgencies are 0. Reveals rules that take 0 for no vote, or break no tie."
+    description = f"All urgencies are 0, and nothing fails. {_demand(bench, WITHOUT_FAULTS)}"
     return bench.test("election-at-rest.toml", description, 10, (), settings=[bench.without_faults])
 
 
 def urgencies(bench: Bench) -> Test:
     """No fault, but all kinds of urgencies."""
-    description = (
-        "The urgencies change, tie and grow large. Reveals stale maxima, overlapping hand-overs,"
-        " wrong tie-breaks and overflows."
-    )
+    description = f"The urgencies change, tie and grow large. {_demand(bench, WITHOUT_FAULTS)}"
     steps = list(schedules.urgencies(bench.network))
     settings, end = [bench.without_faults, bench.references()], steps[-1].faults[-1].at + 5
     return bench.test("election-urgencies.toml", description, end, steps, settings=settings)
@@ -60,8 +65,8 @@ def urgencies(bench: Bench) -> Test:
 def partitions(bench: Bench) -> Test:
     """Cuts, in a run that outlasts 16 bits of ticks."""
     description = (
-        "Links fail in many combinations. Reveals wrong majorities, leaders that never step down,"
-        " leases that outlast their promises, and counters that wrap."
+        f"Links fail in many combinations, and the run lasts over {WRAP:,} ticks."
+        f" {_demand(bench, AFTER_FAULTS)}"
     )
     steps, wrap = list(schedules.partitions(bench.network, bench.end)), WRAP // bench.period_ticks
     end = max(bench.end, wrap) + 1
@@ -77,8 +82,8 @@ def partitions(bench: Bench) -> Test:
 def frames(bench: Bench) -> Test:
     """Bad links and late loops."""
     description = (
-        "Votes are lost, repeated and late. Reveals votes that count twice, stale votes that count"
-        " at all, and messages that are sent only once."
+        "Votes are lost, repeated and late, links are cut, and loops overrun."
+        f" {_demand(bench, AFTER_FAULTS)}"
     )
     end, overruns = bench.end // 2, {}
     for place, joint in enumerate(spread(bench.network.joints, 2)):
@@ -100,18 +105,16 @@ def restarts(bench: Bench) -> Test:
     if not bench.can_restart:
         return Omission(name, FREE_TIMERS)
     description = (
-        "Boards restart and forget everything. Reveals a second vote in one term, a new board that"
-        " leads at once, and neighbours that reject it."
+        "Single boards and a majority restart and lose their state, also during cuts."
+        f" {_demand(bench, AFTER_FAULTS)}"
     )
     return bench.test(name, description, end + 6, schedules.restarts(bench.network, end))
 
 
 def recovery(bench: Bench) -> Test:
     """Brief faults, each with the time to recover, while all boards tie."""
-    description = (
-        "All urgencies are equal, and one leader must return after each brief fault. Reveals split"
-        " votes that repeat, timers that never restart, and elections that work only at the start."
-    )
+    stimulus = "boards restart, and all links fail" if bench.can_restart else "all links fail"
+    description = f"While all urgencies are equal, {stimulus} briefly. {_demand(bench, IN_TIME)}"
     outages = [("The leader restarts.", unplug("leader"), 1), ("All restart.", unplug("all"), 1)]
     faults = [*(outages if bench.can_restart else ()), ("All links fail.", cut("all"), 12)]
     steps = [
@@ -129,22 +132,24 @@ def recovery(bench: Bench) -> Test:
 
 
 def failover(bench: Bench) -> Test:
-    """The loss of one board at a time, which leaves a connected majority."""
+    """The loss of one board at a time, which leaves a connected majority, and a restart in it."""
     name, wait, joints = "election-failover.toml", bench.wait, bench.network.dispensable
     if not joints:
         return Omission(name, "the loss of any board leaves no connected majority")
-    description = (
-        "One board is lost at a time, and the others must have a leader. Reveals missing timeouts,"
-        " and majorities that need every board. Delete this file if your leader has no successor."
-    )
-    last = "leader" if joints == bench.network.joints else joints[-1]
+    description = f"{_failover_text(bench)} Delete this file if your leader has no successor."
+    last, lost_at = "leader" if joints == bench.network.joints else joints[-1], 2 * wait + 75
     outages = [Fault(unplug(joints[0]), wait + 45, wait + 5)] if bench.can_restart else []
     steps = [
         Step(f"{joints[-1]} is cut off.", [Fault(cut(joints[-1]), 20, wait + 5)]),
         Step(f"{joints[0]} is unplugged, and returns.", outages),
-        Step("A board is lost for good.", [Fault(unplug(last), 2 * wait + 75)]),
+        Step("A board is lost for good.", [Fault(unplug(last), lost_at)]),
     ]
-    return bench.test(name, description, 2 * wait + 80, steps, limits=bench.timely_limits(wait))
+    if bench.can_restart:
+        # The outage is minimal, because the others may be no majority while it lasts.
+        restart = Fault(unplug("leader"), lost_at + wait + 5, REBOOT_EPOCHS)
+        steps.append(Step("The leader of the remaining boards restarts.", [restart]))
+    end = steps[-1].faults[0].at + 5
+    return bench.test(name, description, end, steps, limits=bench.timely_limits(wait))
 
 
 def one_more_board(bench: Bench) -> Test:
@@ -157,8 +162,8 @@ def one_more_board(bench: Bench) -> Test:
     if 2 * rounds > bench.period_ticks:
         return Omission(name, "the election period is too short for more rounds")
     description = (
-        f"Links fail on a robot with {count + 1} boards. Reveals majorities that are right only for"
-        " an odd or an even number. Delete this file if your rule is written for one robot."
+        f"Links fail on a robot with {count + 1} boards. {_demand(bench, AFTER_FAULTS)}"
+        " Delete this file if your rule is written for one robot."
     )
     if sized := _sized_parameters(bench.scenario, count):
         name = f"{OPTIONAL}/{name}"
@@ -178,8 +183,8 @@ def sick_leader(bench: Bench) -> Test:
     if not bench.is_safe:
         return Omission(name, NOT_SAFE)
     description = (
-        "The leader cannot move its joint, and later receives nothing. Reveals a leader that blocks"
-        " its successor. Many correct rules do not promise to replace it."
+        f"The leader cannot move its joint, and later receives nothing. {_demand(bench, IN_TIME)}"
+        " Many correct rules do not promise to replace such a leader."
     )
     blind = Fault({"do": "sensor", "joint": "leader", "fault": "off"}, 20, wait + 5)
     outbound = {"do": "heal", "link": "leader", "one_way": True}
@@ -199,8 +204,8 @@ def late_leader(bench: Bench) -> Test:
     if not bench.is_safe:
         return Omission(name, NOT_SAFE)
     description = (
-        "A leader that is cut off steps down one tick late. Reveals promises without a margin. A"
-        " majority vote in every epoch cannot pass this."
+        f"A leader that is cut off steps down one tick late. {_demand(bench, AFTER_FAULTS)}"
+        " A majority vote in every epoch cannot pass this."
     )
     joints, overruns = spread(bench.network.joints, TARGETS_MAX)[::-1], {}
     for place, joint in enumerate(joints):
@@ -218,8 +223,8 @@ def empty_socket(bench: Bench) -> Test | None:
     if not bench.scenario.sockets or isinstance(test := failover(bench), Omission):
         return None
     description = (
-        "One board is lost at a time, and the robot has its empty sockets. Reveals a majority of"
-        " config.boards, which includes them; subtract config.socket_count."
+        f"The robot has its empty sockets. {_failover_text(bench)}"
+        " Note that config.boards includes config.socket_count."
     )
     sockets = Settings("The robot's own sockets.", {"socket": bench.robot.tree["socket"]})
     return test._replace(
@@ -235,8 +240,8 @@ def many_epochs(bench: Bench) -> Test:
     epoch_s = duration(period_ticks, bench.scenario.run.tick_s)
     shorter = bench.with_period(period_ticks)
     description = (
-        f"The run lasts over {WRAP:,} epochs, which takes a while. Reveals epoch numbers and terms"
-        " that wrap. A rule with timeouts in ticks may need its own period."
+        f"The leader is cut off just before the epochs {WRAP // 2:,} and {WRAP:,}, which takes a"
+        f" while. {_demand(bench, IN_TIME)} A rule with timeouts in ticks may need its own period."
     )
     faults = [Fault(cut("leader"), epoch - 1, 12) for epoch in (WRAP // 2, WRAP)]
     return shorter.test(
@@ -296,6 +301,18 @@ def add_election_tests(plan: Plan, robot: WrittenScenario, scenario: Scenario) -
             "They accept two leaders during a fault. If your rule promises never to have two, add"
             ' require = ["overlap_ms == 0"] to the scenario, and repeat this command.'
         )
+
+
+def _demand(bench: Bench, liveness: str) -> str:
+    """Return what a test demands of this rule. It has no numbers, because users edit the limits."""
+    if not bench.has_promise:
+        return "The rule must not crash."
+    return f"{liveness} Leaders must not overlap beyond the limit." if bench.is_safe else liveness
+
+
+def _failover_text(bench: Bench) -> str:
+    restart = ", and the leader restarts after the last loss" if bench.can_restart else ""
+    return f"One board is lost at a time{restart}. {_demand(bench, IN_TIME)}"
 
 
 def _obstacle(scenario: Scenario) -> str | None:
