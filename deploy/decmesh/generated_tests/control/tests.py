@@ -10,6 +10,7 @@ from decmesh.generated_tests.control.postures import Bench, deepest_bow, upright
 from decmesh.generated_tests.control.robot import Robot, custom_joints
 from decmesh.generated_tests.control.steps import Theme, wait
 from decmesh.generated_tests.plan import OPTIONAL, GeneratedFile, Omission, Plan, Settings
+from decmesh.generated_tests.sanitizer import sanitizing_compiler
 from decmesh.metrics.judging.allow_lists import LARGE
 from decmesh.progress import progress
 from decmesh.scenario.reading import WrittenScenario
@@ -18,8 +19,6 @@ from protocol.process.stop_signals import StoppedError
 from protocol.robot.scenario import Scenario
 
 ALL_TESTS = "the control tests"
-SANITIZER = "cc -fsanitize=undefined,float-cast-overflow -fsanitize-undefined-trap-on-error"
-"""A compiler whose checks trap, and so need no library at run time."""
 THEMES: tuple[Callable[[Bench], Theme | Omission | None], ...] = (
     lambda bench: motion_themes.rising(bench.robot, bench.upright),
     motion_themes.bow,
@@ -64,7 +63,7 @@ def add_control_tests(plan: Plan, written: WrittenScenario, scenario: Scenario) 
         plan.add(test, written)
     if robot.host_c_joints:
         plan.add(_on_chips(bench), written)
-        plan.sanitizer = SANITIZER
+        plan.sanitizer = sanitizing_compiler()
     plan.notes += _notes(bench)
 
 
