@@ -123,6 +123,14 @@ def test_a_fault_at_rest_tests_the_election_but_not_the_body(tmp_path: Path) -> 
     assert "no fault was tested" not in run.message
 
 
+@pytest.mark.filterwarnings("ignore:trace of link")
+@pytest.mark.parametrize(("loss", "text"), [(1, "with 1 fault"), (0, "no fault was tested")])
+def test_a_trace_is_a_fault_if_it_affects_frames(tmp_path: Path, loss: int, text: str) -> None:
+    file = tmp_path / "robot.toml"
+    file.write_text(f"{SHORT}link = [{{trace = [[0, 0, 0], [0.1, 0, {loss}], [0.12, 0, 0]]}}]")
+    assert text in test(file, out=tmp_path / "out", workers=1).checks[0].message
+
+
 @pytest.mark.usefixtures("_forked_workers")
 def test_two_legs_get_the_rounds_that_the_slower_leg_needs(tmp_path: Path) -> None:
     pytest.importorskip("mujoco")
