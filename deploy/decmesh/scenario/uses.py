@@ -24,7 +24,7 @@ class Topic(Enum):
     KEYS = auto()
     """Keys that are not used."""
     CLAIMS = auto()
-    """`allow` and `[tolerate]`, where they are not applied."""
+    """`[tolerate]`, where it is not applied."""
     INPUTS = auto()
     """Bodies, links and stimulus files whose effect may surprise."""
     OVERRIDES = auto()

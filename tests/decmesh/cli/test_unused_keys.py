@@ -69,12 +69,12 @@ def noted(stderr):
 @pytest.mark.parametrize(
     ("argv", "keys"),
     [
-        (["run", "robot.toml", "--twin"], [REALTIME, SECURITY, ALLOW]),
+        (["run", "robot.toml", "--twin"], [REALTIME, SECURITY]),
         (
             ["study", "robot.toml", "--seeds", "2", "--workers", "1", "--measure", "energy_j"],
-            [REALTIME, SECURITY, ALLOW],
+            [REALTIME, SECURITY],
         ),
-        (["tune", "robot.toml", "--gains", "damping"], [REALTIME, ALLOW, REQUIRE]),
+        (["tune", "robot.toml", "--gains", "damping"], [REALTIME, REQUIRE]),
     ],
     ids=["run", "study", "tune"],
 )
@@ -102,12 +102,12 @@ def test_paper_and_te_report_a_setting_that_defeats_their_comparison():
     off = "--set", "election.enabled=false", *ALL_SET
     stderr = command("paper", "--twin", *off).stderr
     assert "election.enabled=false is overridden" in stderr
-    assert noted(stderr) == [REALTIME, SECURITY, ALLOW]
+    assert noted(stderr) == [REALTIME, SECURITY]
     period = "--values", "0.1", "--workers", "1", "--set", "election.period_s=0.05"
     stderr = command("measure", "te", *period, *off).stderr
     assert "election.period_s=0.05 is overridden" in stderr
     assert f"--values is {UNUSED} elections are off" in stderr
-    assert noted(stderr) == [REALTIME, SECURITY, ALLOW, REQUIRE]
+    assert noted(stderr) == [REALTIME, SECURITY, REQUIRE]
 
 
 @pytest.mark.slow
