@@ -119,7 +119,7 @@ def test_failover_study_gives_the_documented_table(tmp_path: Path) -> None:
     printed = output_of(command_of(title), tmp_path)
     measured = [f"{time} ms" for time in re.findall(r"(\d+) +1/1", printed)]
     assert len(measured) == 16
-    assert "Verdict: INCONCLUSIVE (runs: 16 inconclusive)" in printed
+    assert "Runs: 16 pass" in printed
     assert measured == [cell for row in documented_rows(title) for cell in row[1:]]
 
 
