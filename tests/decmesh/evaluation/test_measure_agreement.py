@@ -196,5 +196,7 @@ def test_a_study_that_allowed_a_late_fault_follows_it_for_a_later_requirement():
     options = StudyGate(allow=("late-fault",))
     task = StudyTask(0, load("paper", settings), further=False, options=options)
     gated = task._replace(scenario=load("paper", [*settings, requiring(["overlap_ms == 0"])]))
-    with pytest.raises(KeyError, match="evidence"):
-        SCENARIO_RUNS.decode(gated, SCENARIO_RUNS.encode(run_task(task)))
+    rows = SCENARIO_RUNS.decode(gated, SCENARIO_RUNS.encode(run_task(task))), run_task(gated)
+    (stored,), (new,) = (row_results(gated.scenario.requirements, row) for row in rows)
+    assert stored == new
+    assert not stored.met
