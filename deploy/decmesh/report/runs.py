@@ -28,7 +28,7 @@ class ReportedRun:
     label: str
     """The run's label, unique within the report."""
     folder: str
-    """The name of the run's folder, made unique within the report."""
+    """The end of the path of the run's folder, unique within the report."""
     recording: Recording
     analysis: RunAnalysis
     leg_suffix: str = ""
@@ -114,10 +114,7 @@ class ReportedRun:
 
 def read_runs(paths: Sequence[Path], time_range: TimeRange = WHOLE_RUN) -> list[ReportedRun]:
     """Read recordings from folders or files. Raises `FailedError` with a one-line message."""
-    folders: list[str] = []
-    for path in paths:
-        name = (path.parent if path.is_file() else path).resolve().name
-        folders.append(name if name not in folders else f"{name} ({len(folders) + 1})")
+    folders = folder_names([(path.parent if path.is_file() else path).resolve() for path in paths])
     recordings = [read_recording(path, time_range) for path in paths]
     labels = run_labels(differences(recordings), folders)
     return [
@@ -126,6 +123,18 @@ def read_runs(paths: Sequence[Path], time_range: TimeRange = WHOLE_RUN) -> list[
             zip(recordings, labels, folders, strict=True), 1
         )
     ]
+
+
+def folder_names(folders: Sequence[Path]) -> list[str]:
+    """Name absolute paths by the shortest ending that no other has. Repeats get their position."""
+    names: list[str] = []
+    for number, folder in enumerate(folders, 1):
+        others, length = set(folders) - {folder}, 1
+        while any(other.parts[-length:] == folder.parts[-length:] for other in others):
+            length += 1
+        name = str(Path(*folder.parts[-length:]))
+        names.append(f"{name} ({number})" if name in names else name)
+    return names
 
 
 def analyse_recording(

@@ -27,6 +27,8 @@ MET = "✓"
 MISSING = "—"
 NOT_MET = "*"
 NOT_SETTLED = "did not settle"
+NOT_MEANINGFUL = "not meaningful"
+OVERSHOOT = "overshoot_deg"
 NOTES_PAGE = "Paper reproduction"
 """The title of a page of the manual. A report may be read where decmesh is not installed."""
 
@@ -258,10 +260,20 @@ def cells(name: str, row: IndexRow, run: ColumnRun) -> tuple[Text, Text]:
 
 
 def measured(name: str, row: IndexRow, run: ColumnRun) -> str:
-    """Format a measured value. A run that fell or diverged has no settling time."""
-    if row.key.startswith("settling") and run.summary["ending"] in (FELL, DIVERGED):
-        return NOT_SETTLED
+    """Format a measured value. A body that fell has neither a settling time nor an overshoot."""
+    if needs_standing_body(row.key) and has_fallen(run.summary):
+        return NOT_MEANINGFUL if row.key == OVERSHOOT else NOT_SETTLED
     return format_value(row, value_of(name, row.key, run))
+
+
+def needs_standing_body(key: str) -> bool:
+    """Return whether an index is an overshoot or a settling time, which a fall invalidates."""
+    return key == OVERSHOOT or key.startswith("settling")
+
+
+def has_fallen(summary: Summary) -> bool:
+    """Return whether the body fell or collapsed, or its integration diverged."""
+    return summary["ending"] in (FELL, DIVERGED) or summary.get("collapse") is not None
 
 
 def format_value(row: IndexRow, value: float | None) -> str:

@@ -1,8 +1,14 @@
 """The parts of a report give the same value for the same quantity."""
 
+from pathlib import Path
+
 import pytest
 
+from decmesh.recording.time_range import TimeRange
+from decmesh.report.compose import compose
 from decmesh.report.page import Page, PageTable
+from decmesh.report.runs import read_runs
+from tests.commands import decmesh
 from tests.decmesh.recordings import read_back, recording, run
 from tests.decmesh.report.pages import composed
 from tests.decmesh.spools import native_spool
@@ -41,3 +47,18 @@ def test_no_table_has_an_overshoot_that_the_headline_withholds() -> None:
     assert len(rows) == 4
     for fallen, standing in (headlines, *rows):
         assert fallen == "not meaningful" != standing
+
+
+def test_a_time_range_within_a_fall_has_no_overshoot_or_settling_time(tmp_path: Path) -> None:
+    decmesh("run", "hotplug-limp", "--twin", "--out", tmp_path / "limp")
+    page, _ = compose(read_runs([tmp_path / "limp"] * 2, TimeRange(3.2, 3.6)))
+    assert page.comparison is not None
+    assert page.openings[0].headlines[-1].detail == "not meaningful for a time range"
+    withheld = "overshoot", "settling"
+    indices = [
+        row for row in table(page, "Dynamic performance").rows if row[1].startswith(withheld)
+    ]
+    measures = [row for row in page.comparison.measures.rows if row[0].startswith(withheld)]
+    assert len(indices) == 9
+    assert measures
+    assert {row[-1] for row in (*indices, *measures)} == {"not meaningful"}

@@ -45,6 +45,20 @@ def test_the_colour_shows_the_status(scenario, changes, severity):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("scenario", "value", "detail"),
+    [
+        (("tour",), "2 ms", "median; some never agreed\n35 of 40 elections agreed"),
+        (("lossy", "run.duration_s=2", "link.0.loss=0.4"), NONE, "half or more never agreed\n"),
+    ],
+)
+def test_an_infinite_latency_is_described_in_words(scenario, value, detail):
+    latency = opening(reported(run(*scenario)), several=False).headlines[1]
+    assert latency.value == value
+    assert latency.detail.startswith(detail)
+
+
+@pytest.mark.slow
 def test_the_headline_figures_agree_with_the_summary():
     lossy = run("lossy", "run.duration_s=2", "link.0.loss=0.4")
     summary = reported(lossy).analysis.summary
@@ -54,7 +68,7 @@ def test_the_headline_figures_agree_with_the_summary():
     )
     assert warning["message"].startswith(f"{failed} of 20 ")
     assert int(failed) > 10
-    assert (latency, summary["consensus"]["latency_ms"]["p50"]) == ("inf ms", None)
+    assert (latency, summary["consensus"]["latency_ms"]["p50"]) == (NONE, None)
     healthy = run("paper", SHORT)
     median_ms = reported(healthy).analysis.summary["consensus"]["latency_ms"]["p50"]
     assert values(healthy)[1] == f"{median_ms:g} ms"

@@ -6,6 +6,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.summary import Summary
 from decmesh.text.table_ii import (
     DIFFERS_FROM_PAPER,
+    NOT_MEANINGFUL,
     NOT_SETTLED,
     NOTES_PAGE,
     PAPER,
@@ -122,8 +123,11 @@ def test_a_missing_value_never_matches(distributed: Summary) -> None:
 
 
 @pytest.mark.parametrize(("ending", "cells"), [("fell", 6), ("diverged", 6), ("complete", 0)])
-def test_a_fallen_body_has_no_settling_time(distributed: Summary, ending: str, cells: int) -> None:
-    assert text(None, {**distributed, "ending": ending}).count(NOT_SETTLED) == cells
+def test_a_fallen_body_has_no_settling_time_or_overshoot(
+    distributed: Summary, ending: str, cells: int
+) -> None:
+    table = text(None, {**distributed, "ending": ending})
+    assert (table.count(NOT_SETTLED), table.count(NOT_MEANINGFUL)) == (cells, cells // 2)
 
 
 def test_path_shapes_are_compared_only_between_two_paper_runs(
