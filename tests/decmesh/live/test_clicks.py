@@ -24,6 +24,13 @@ def act(page, gesture, selector):
     return commands_sent(page)[before:]
 
 
+def five_clicks(browser, selector):
+    x, y = browser.middle(selector)
+    for count in range(1, 6):
+        browser.mouse("mousePressed", x, y, clickCount=count)
+        browser.mouse("mouseReleased", x, y, clickCount=count)
+
+
 def test_a_double_click_acts_once_and_separate_clicks_each_act(browser, tmp_path):
     with live_run(browser, "paper", tmp_path / "run", codes=[130]) as page:
         push = ["push 40N --for 100ms --at trunk"]
@@ -34,6 +41,12 @@ def test_a_double_click_acts_once_and_separate_clicks_each_act(browser, tmp_path
         assert act(page, browser.double_click, button("step 100")) == ["step 100"]
         eventually(lambda: page.tick() == end)
         assert sum("pushed" in text for text in page.texts(".events li")) == 3
+
+        before = len(commands_sent(page))
+        five_clicks(browser, button("push"))
+        five_clicks(browser, "[data-command='step 1']")
+        eventually(lambda: page.tick() == end + 4)
+        assert commands_sent(page)[before:] == push + ["step 1"] * 4
 
         page.command("pace 0.001", "paused")
         assert act(page, browser.double_click, "#console button") == ["pace 0.001"]

@@ -5,6 +5,8 @@ from itertools import combinations
 import pytest
 
 from decmesh.live.lifecycle import recorded_source
+from decmesh.report.comparison.tables import comparison
+from decmesh.report.runs import read_runs
 from tests.commands import decmesh
 from tests.decmesh.live.pages import NEEDS_BROWSER, served_page
 from tests.system.rig import eventually
@@ -64,3 +66,46 @@ def test_three_runs_do_not_overlap(browser, folders):
         assert not any(page.each(".tl-charts, .side", "e.scrollHeight > e.clientHeight"))
         for first, second in combinations(page.boxes(".robot"), 2):
             assert first["right"] <= second["left"] or first["bottom"] <= second["top"]
+
+
+@pytest.fixture(scope="module")
+def shorter(tmp_path_factory):
+    """Return a run of half the duration, with two more settings changed."""
+    folder = tmp_path_factory.mktemp("short") / "short"
+    settings = "--set=board.hip.servo.kd_nm_s_rad=25", "--set=link.loss=0.1"
+    decmesh("run", "paper", "--twin", "--duration=0.5", "--out", folder, *settings)
+    return folder
+
+
+def test_the_page_names_every_setting_that_the_report_lists(browser, folders, shorter):
+    paths = [folders[0], shorter]
+    rows = comparison(read_runs(paths)).settings.rows
+    names = [name for name, *_ in rows]
+    assert sorted(names) == ["board.hip.servo.kd_nm_s_rad", "link.loss", "run.duration_s"]
+    with served_page(browser, recorded_source(paths)) as page:
+        page.wait_for("#differences summary", f"3 settings differ: {', '.join(names)}")
+        page.click("#differences summary")
+        assert page.each("#differences tbody tr", "[...e.cells].map((c) => c.innerText)") == rows
+        assert page.texts("#differences th")[1:] == page.texts(".run-name")
+
+
+def test_a_run_that_is_shorter_than_the_position_shows_its_end(browser, folders, shorter):
+    with served_page(browser, recorded_source([folders[0], shorter])) as page:
+        wait_until_drawn(page, 2)
+        for tick, ended in ((501, True), (500, False), (1000, True)):
+            page.each("#at", f"(e.value = {tick}, e.dispatchEvent(new Event('input')))")
+            eventually(lambda tick=tick: page.tick() == tick)
+            browser.screenshot()
+            notes = ["Ended at 0.500 s"] * ended
+            assert page.texts(".end-note:not([hidden])") == notes
+            leaders = page.each(".tl-story > :first-child", "e.innerText.includes('has ended')")
+            assert leaders == [False, ended]
+
+
+def test_the_cursor_caption_is_not_cut(browser, folders):
+    with served_page(browser, recorded_source(folders[:2])) as page:
+        browser.resize(1280, 800)
+        wait_until_drawn(page, 2)
+        caption = "10.001 s · curves: extremes of 100 ticks"
+        fits = f"(e.textContent = '{caption}', e.scrollWidth <= e.clientWidth)"
+        assert page.each(".tl-cursor", fits) == [True, True]
