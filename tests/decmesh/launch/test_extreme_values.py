@@ -2,6 +2,8 @@
 
 import json
 import os
+import re
+from math import inf
 
 import pytest
 
@@ -23,6 +25,8 @@ pytestmark = [
 
 SEEDS = range(int(os.environ.get("DECMESH_LOOP_SEEDS", "12")))
 SHORT = "run.duration_s=0.04"
+RANKED = re.compile(r"(latency|rounds|decision)_(p50|p99|max)")
+"""The percentiles in which a failed election counts as infinite."""
 
 
 def common_ending(scenario: Scenario) -> str:
@@ -35,8 +39,9 @@ def common_ending(scenario: Scenario) -> str:
     assert len({(run.ending, run.ticks, run.state_sha256) for run in (native, python)}) == 1
     analysis = RunAnalysis(native)
     further = names_needing(Needs.SECOND_RUN)
-    measures = [analysis.measure(name) for name in MEASURES if name not in further]
-    json.dumps([analysis.summary, measures], allow_nan=False)
+    measures = {name: analysis.measure(name) for name in MEASURES if name not in further}
+    ranked = {name for name, value in measures.items() if value == inf and RANKED.match(name)}
+    json.dumps([analysis.summary, measures | dict.fromkeys(ranked)], allow_nan=False)
     return native.ending
 
 
