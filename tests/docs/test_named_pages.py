@@ -16,7 +16,7 @@ FOLDERS = (ROOT, CHAPTERS, CHAPTERS / "reference")
 
 def missing_pages(text: str) -> Iterator[str]:
     """Yield the pages and sections that a text names by path or title, and that do not exist."""
-    paths = re.findall(r"[\w./-]*\w\.md\b", text)
+    paths = re.findall(r"[\w./-]*\w\.md\b", re.sub(r"https://\S+", "", text))
     paths += [f"deploy/site/{page}.md" for page in re.findall(r":doc:`(\.\./[^`]+)`", text)]
     for path in paths:
         if not any((folder / path).is_file() for folder in FOLDERS):
@@ -45,6 +45,7 @@ def test_every_named_page_exists() -> None:
     [
         ("See deploy/docs/start.md, and reference/files.md in the manual.", []),
         ('[falls](judging.md#falls); see "Commands" in the manual', []),
+        ("See https://example.org/docs/spec.md and gone.md.", ["gone.md"]),
         ("See deploy/docs/formats.md.", ["deploy/docs/formats.md"]),
         ('"Formats" in the\n    manual describes them.', ["Formats"]),
         ('"Tests" in CONTRIBUTING.md, "Tasks" in CONTRIBUTING.md', ["Tasks"]),
