@@ -10,6 +10,7 @@ from decmesh.metrics.judging.requirements import (
 )
 from decmesh.metrics.measures.names import measure_names, wall_measure_names
 from decmesh.metrics.measures.signals import is_signal_measure, recorded_measures, undefined_reason
+from decmesh.scenario.joint_terms import is_joint_measure
 
 
 class Measures(Mapping[str, float | None]):
@@ -24,14 +25,16 @@ class Measures(Mapping[str, float | None]):
         self._names += recorded_measures(run.trajectory)
 
     def __getitem__(self, name: str) -> float | None:
-        if name not in self._names:
+        if name not in self:
             raise KeyError(self._obstacle(name) or name)
         if name not in self._values:
             self._values[name] = required_value(self._run, name)
         return self._values[name]
 
     def __contains__(self, name: object) -> bool:
-        return name in self._names
+        """A joint's measures exist for any window, so an iteration omits them."""
+        is_of_joint = isinstance(name, str) and is_joint_measure(name)
+        return name in self._names or (is_of_joint and self._obstacle(str(name)) is None)
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._names)

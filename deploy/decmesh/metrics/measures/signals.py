@@ -29,7 +29,7 @@ class SignalStatistics(NamedTuple):
 
 
 def is_signal_measure(name: str) -> bool:
-    """Return whether a name has the form `JOINT.SIGNAL.STATISTIC`. No other measure has a dot."""
+    """Return whether a name has the form `JOINT.SIGNAL.STATISTIC`."""
     _, *rest = name.split(".")
     return len(rest) > 1 and rest[-1] in SignalStatistics._fields
 
@@ -52,7 +52,7 @@ def signal_name_error(name: str, scenario: Scenario) -> str | None:
     joint, _, rest = name.partition(".")
     unknown = f"unknown measure {name!r}"
     if joint not in scenario.joints:
-        return f"{unknown}: a signal begins with its joint; {hint(joint, scenario.joints)}"
+        return f"{unknown}: a name with a dot begins with a joint; {hint(joint, scenario.joints)}"
     if scenario.joints.index(joint) not in scenario.signal_boards:
         return (
             f"{unknown}: {joint} has no custom code that could record a signal; give it a"

@@ -34,5 +34,5 @@ def mean_interval(runs: Sequence[Row], name: str) -> tuple[float, float] | None:
         elections = sum(run.get(with_side(side, "epochs")) or 0 for run in runs)
         exact_low, exact_high = clopper_pearson(round(mean * elections), elections)
         low, high = min(low, exact_low), max(high, exact_high)
-    is_signed = name in SIGNED or is_signal_measure(name)
+    is_signed = name in SIGNED or is_signal_measure(name) or ".mean_torque_nm" in name
     return max(low, -inf if is_signed else 0.0), min(high, 1.0 if planar in FRACTIONS else inf)
