@@ -138,3 +138,12 @@ def test_every_front_end_has_the_same_value(tmp_path):
     explained = commands.decmesh("explain", str(file), "--out", str(tmp_path / "explained"))
     assert explained.returncode == 0
     assert name in explained.stdout
+
+
+def test_too_much_work_names_the_joint_that_did_most():
+    result = decmesh.run("paper", set={"run.duration_s": 2})
+    ticks = result.ticks
+    work_j = np.maximum(ticks.torques_nm * np.diff(ticks.angles_rad, axis=0), 0).sum(axis=0)
+    share = f"{ticks.joints[work_j.argmax()]} did {100 * work_j.max() / work_j.sum():.0f} %"
+    with pytest.raises(AssertionError, match=share):
+        result.require("energy_j <= 0.01")
