@@ -7,7 +7,7 @@ from os import PathLike, fspath
 
 from decmesh.acceptance.folders import scenario_names
 from decmesh.acceptance.results import TestResult
-from decmesh.acceptance.specification import Specification, reject_resolved
+from decmesh.acceptance.specification import Specification, outdated_notes, reject_resolved
 from decmesh.acceptance.suite import Suite, folder_name, write_result
 from decmesh.api.argument_errors import naming_arguments
 from decmesh.api.notes import warn_at_call
@@ -60,6 +60,8 @@ def test(
             specs = [_specification(one, set, seed) for each in given for one in _expanded(each)]
         if not specs:
             reject("no scenario to test; pass at least one, e.g. decmesh.test('robot.toml')")
+        for note in outdated_notes(specs):
+            warn_at_call(note)
         with open_sweep(EVALUATIONS, out, scheduler, workers, name=folder_name(specs)) as sweep:
             suite = Suite(specs, sweep, hung_imports=hung)
             result = suite.run(deadline)

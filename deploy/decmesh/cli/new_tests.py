@@ -42,7 +42,7 @@ def write_tests(name: str, path: Path, *, as_json: bool) -> None:
     if as_json:
         print_json(
             {"scenario": name, "folder": path, "written": changes.written, "kept": changes.kept}
-            | {"deleted": changes.deleted, "left_out": plan.omissions}
+            | {"deleted": changes.deleted, "left_out": plan.left_out}
             | {"notes": [*_replaced_lines(changes), *plan.notes], "commands": [*commands.values()]}
         )
         return
@@ -63,7 +63,16 @@ def _planned(name: str, prepared: Prepared) -> Plan:
     if not plan.tests:
         reasons = "; ".join(f"{each.name}: {each.reason}" for each in plan.omissions)
         raise FailedError(ExitCode.BAD_INPUT, one_line(f"{name}: no test suits it; {reasons}"))
+    plan.notes += _allowed_lines(plan)
     return plan
+
+
+def _allowed_lines(plan: Plan) -> Iterator[str]:
+    """Name the warnings that no test of a kind counts."""
+    for kind in ("election", "control", "bench"):
+        tests = [each for each in plan.tests if each.name.startswith(kind)]
+        if tests and (allowed := set.intersection(*(set(each.allowed) for each in tests))):
+            yield f"All {kind} tests allow these warnings: {', '.join(sorted(allowed))}."
 
 
 def _check_robot(name: str, prepared: Prepared) -> None:
@@ -91,7 +100,7 @@ def _file_lines(plan: Plan, changes: Changes, path: Path) -> Iterator[str]:
         yield f"Kept {file}, which you wrote or edited. To renew it, delete it and repeat this."
     for file in changes.deleted:
         yield f"Deleted {file}, an unedited test that no longer applies."
-    for name, reason in plan.omissions:
+    for name, reason in plan.left_out:
         yield f"Left out {name}: {reason}."
 
 

@@ -22,6 +22,7 @@ from decmesh.atomic_file import write_all
 from decmesh.failure import FailedError, writing
 from decmesh.generated_tests.control.robot import custom_joints
 from decmesh.generated_tests.plan import BASE, OPTIONAL, GeneratedFile
+from decmesh.generated_tests.promises import promises_of
 from decmesh.metrics.measures.values import LONGEST_GAP, LONGEST_OVERLAP
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.reading import FILE_BYTES_MAX, read_layers
@@ -119,6 +120,15 @@ def is_generated(file: Path) -> bool:
     return _origin(file, file.parent) is not None
 
 
+def comment_beside(file: Path, requirement: str) -> str:
+    """Return the comment that a generated file has beside a requirement; else an empty string."""
+    with suppress(OSError, TextFileError):
+        pattern = f"{re.escape(inline(requirement))}, *# *(.*)"
+        if found := re.search(pattern, read_text(file, FILE_BYTES_MAX)):
+            return found[1].strip()
+    return ""
+
+
 def is_outdated(file: Path) -> bool:
     """Return whether a generated test derives from other values than its scenario has now."""
     origin = None if file.parent.name == BASE else _origin(file, file.parent)
@@ -143,6 +153,7 @@ def _inputs(scenario: Scenario) -> str:
         (election.rule is not None, custom_joints(scenario)),
         (scenario.run.tick_s, election.period_ticks, election.rounds, scenario.spare_links),
         [(board.joint, board.controls, board.link, board.servo) for board in scenario.boards],
+        *(str(each.requirement) for each in promises_of(scenario)),
     )
     return sha256(canonical_json(to_builtins(values))).hexdigest()[:8]
 

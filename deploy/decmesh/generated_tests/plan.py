@@ -18,6 +18,7 @@ from protocol.robot.scenario import Scenario, ScenarioError
 BASE, OPTIONAL = "base", "optional"
 """The subfolders for files that others extend, and for tests that correct code may fail."""
 COLUMNS = 100
+NO_MARGIN = "the built-in law has no margin"
 
 
 class Settings(NamedTuple):
@@ -39,7 +40,6 @@ class Events(NamedTuple):
 
     comment: str
     tables: Sequence[Table]
-    per_line: int = 1
 
 
 class GeneratedFile(NamedTuple):
@@ -48,19 +48,25 @@ class GeneratedFile(NamedTuple):
     name: str
     """Its path within the folder."""
     description: str
-    """For a test, the stimulus and the mistakes that it reveals."""
+    """For a test, the stimulus."""
     settings: Sequence[Settings]
     limits: Sequence[Limit] = ()
     events: Sequence[Events] = ()
     base: "GeneratedFile | None" = None
     """The file that it extends; None for the user's scenario."""
-    remarks: Sequence[str] = ()
-    """Comments at the end of the file."""
+    left_out: Sequence[str] = ()
+    """The steps and relations that the built-in law fails on this robot, or passes narrowly."""
 
     @property
     def kind(self) -> str:
         """`BASE`, `OPTIONAL`, or an empty string for a test that correct code passes."""
         return PurePosixPath(self.name).parent.name
+
+    @property
+    def allowed(self) -> Sequence[str]:
+        """The warnings that it does not count."""
+        own = (keys["allow"] for _comment, keys in reversed(self.settings) if "allow" in keys)
+        return next(own, self.base.allowed if self.base else ())
 
     @property
     def text(self) -> str:
@@ -73,18 +79,20 @@ class GeneratedFile(NamedTuple):
             lines += ["", "require = [", *rows, "]"]
         if listed := [line for events in self.events for line in _event_lines(events)]:
             lines += ["", "event = [", *listed, "]"]
-        lines += (line for remark in self.remarks for line in _comment(remark))
+        lines += (
+            line for each in self.left_out for line in _comment(f"Left out, as {NO_MARGIN}: {each}")
+        )
         return "\n".join([*lines, ""])
 
-    def resolve(self, robot: WrittenScenario) -> Scenario:
-        """Return its scenario, without running custom code. Raises `ScenarioError`."""
+    def resolve(self, robot: WrittenScenario, *, imports_code: bool = False) -> Scenario:
+        """Return its scenario, by default without running custom code. Raises `ScenarioError`."""
         tree = deepcopy(robot.tree)
         try:
             for layer in filter(None, (self.base, self)):
                 tree = extended(tree, tomllib.loads(layer.text))
         except ResolutionError as error:
             raise ScenarioError(str(error)) from error
-        return resolved(robot._replace(tree=tree), may_import=lambda _source: False)
+        return resolved(robot._replace(tree=tree), may_import=lambda _source: imports_code)
 
 
 class Omission(NamedTuple):
@@ -110,6 +118,16 @@ class Plan:
         """The tests, after the files that they extend."""
         bases = {test.base.name: test.base for test in self.tests if test.base}
         return [*bases.values(), *self.tests]
+
+    @property
+    def left_out(self) -> list[Omission]:
+        """The omitted tests, and then the omitted steps of the others."""
+        steps = (
+            Omission(f"a part of {test.name}", f'{NO_MARGIN} for "{step.removesuffix(".")}"')
+            for test in self.tests
+            for step in test.left_out
+        )
+        return [*self.omissions, *steps]
 
     def add(self, test: GeneratedFile | Omission | None, robot: WrittenScenario) -> None:
         """Add a test, unless the robot's other keys make it invalid. None needs no mention."""
@@ -146,10 +164,8 @@ def _key_lines(keys: Table) -> Iterator[str]:
 
 
 def _event_lines(events: Events) -> Iterator[str]:
-    comment, tables, per_line = events
-    yield from _comment(comment, "  ") if tables else ()
-    for first in range(0, len(tables), per_line):
-        yield f"  {', '.join(map(inline, tables[first : first + per_line]))},"
+    yield from _comment(events.comment, "  ") if events.tables else ()
+    yield from (f"  {inline(table)}," for table in events.tables)
 
 
 def _packed(values: Iterable[object]) -> list[str]:

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import TypeVar
 
 from decmesh.generated_tests.plan import Settings
+from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.schema.units import Table
 from protocol.robot.scenario import Scenario
 
@@ -24,3 +25,9 @@ def cleared(scenario: Scenario) -> list[Settings]:
         Settings("Each test has its own faults and requirements.", own),
         Settings("A test needs deterministic runs.", lockstep),
     ]
+
+
+def with_fixed_foot(robot: WrittenScenario, scenario: Scenario) -> Table:
+    """Return the key that selects the built-in engine, unless another key needs MuJoCo."""
+    is_free = scenario.run.engine == "mujoco" and "ground_friction" not in robot.tree.get("run", {})
+    return {"run.engine": "built-in"} if is_free else {}

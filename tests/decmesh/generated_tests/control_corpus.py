@@ -20,7 +20,7 @@ BODIES = {
 UNSEEN_CORRECT = ("ClampedPid", "FilteredPid", "ObserverPd", "SmoothPid")
 CORRECT = (
     *(f"field_laws:{name}" for name in UNSEEN_CORRECT),
-    *(f"design_laws:{name}" for name in ("SoftPd", "StiffPd", "Ramped", "Pid")),
+    *(f"design_laws:{name}" for name in ("SoftPd", "StiffPd", "Ramped", "Pid", "SoftLimits")),
 )
 MISTAKES = {
     "field_laws:OneSidedClamp": "wind-up",

@@ -1,5 +1,6 @@
 """The generated tests of control code find mistakes, and pass correct laws on all bodies."""
 
+import json
 import re
 import shlex
 import shutil
@@ -7,6 +8,7 @@ import tomllib
 
 import pytest
 
+from decmesh.generated_tests.promises import MEANING
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.decmesh.emulation import needs_emulator, needs_mujoco
@@ -74,19 +76,20 @@ def test_a_correct_law_passes(with_law, body, law):
 
 @pytest.mark.slow
 def test_each_requirement_and_event_has_its_comment(with_law):
-    files = sorted(with_law("paper", corpus.CORRECT[0]).glob("tests/**/control-*.toml"))
-    assert files[0].name == "control-balance.toml"
+    folder = with_law("paper", corpus.CORRECT[0])
+    files = [file for file in folder.glob("tests/**/*.toml") if file.parent.name != "base"]
+    assert {file.name.partition("-")[0] for file in files} == {"bench", "control"}
     for file in files:
         text = file.read_text()
-        assert "Reveals" in tomllib.loads(text)["description"]
+        assert tomllib.loads(text)["description"]
         assert re.search(r"require = \[\n(  \".*\",  # .*\n)+\]", text)
         assert "event = [\n  # " in text
 
 
 @pytest.mark.slow
 def test_a_fall_stands_before_the_requirements_that_it_violates(with_law):
-    folder = with_law("paper", "design_laws:LimitLosesSign")
-    lines = run_tests(folder, "tests/control-saturation.toml").stdout.splitlines()
+    folder = with_law("paper", "field_laws:LatchedOverspeed")
+    lines = run_tests(folder, "tests/control-range-forward.toml").stdout.splitlines()
     assert lines[0].endswith("[fall]")
     assert "purpose:" in lines[1] + lines[2]
     assert any("is violated" in line for line in lines[2:])
@@ -101,10 +104,24 @@ def test_the_pid_of_the_guide_fails_for_wind_up_until_it_is_clamped(tmp_path):
     generate(tmp_path, "pid.toml")
     failed = run_tests(tmp_path, "tests")
     assert failed.returncode == ExitCode.VIOLATED
-    assert re.search(r"FAIL .*wind-up.* hip stayed at its torque limit", failed.stdout)
+    assert re.search(r"FAIL .*wind-up.* hip\..*\n.*\n +expected: .* keep growing", failed.stdout)
     (clamp,) = re.findall(r"`(self\.integral = max.*?)`", text_of(GUIDE))
     source = tmp_path / "my_pid.py"
     source.write_text(source.read_text().replace("decmesh.record", f"{clamp}; decmesh.record"))
+    assert_all_pass(tmp_path)
+
+
+@pytest.mark.slow
+def test_only_the_promise_of_the_guide_finds_its_bug(tmp_path):
+    for block in blocks(GUIDE):
+        if block.file in ("my_servo.py", "my_smooth.py", "robot.toml", "smooth.toml"):
+            (tmp_path / block.file).write_text(block.text)
+    generate(tmp_path, "smooth.toml")
+    checks = json.loads(run_tests(tmp_path, "tests", "--json").stdout)["checks"]
+    failed = [each for each in checks if each["status"] != "pass"]
+    assert {each["reasons"][0].split(maxsplit=1)[1] for each in failed} == {MEANING}
+    source = tmp_path / "my_smooth.py"
+    source.write_text(source.read_text().replace("4000", "4"))
     assert_all_pass(tmp_path)
 
 
@@ -148,12 +165,12 @@ def test_an_example_passes(tmp_path, scenario):
 
 @pytest.mark.slow
 @pytest.mark.processes
-@pytest.mark.parametrize("theme", ["sensors", "restarts"])
+@pytest.mark.parametrize("theme", ["faults", "far"])
 def test_the_example_process_passes_the_faults_of_its_board(tmp_path, theme):
     command = '["{python}", "-m", "deploy.boards.hip_board", "{board}"]'
     (tmp_path / "robot.toml").write_text(f'extends = "paper"\nboard.hip.command = {command}\n')
     generate(tmp_path)
-    result = run_tests(tmp_path, f"tests/control-{theme}.toml")
+    result = run_tests(tmp_path, f"tests/bench-hip-{theme}.toml")
     assert result.returncode == ExitCode.OK, result.stdout
 
 
@@ -163,7 +180,7 @@ def test_a_broken_rule_fails_only_its_own_tests(tmp_path):
     (with_code(tmp_path) / "robot.toml").write_text(keys)
     (tmp_path / "broken.py").write_text("class Rule:\n    def vote(self, now:\n")
     generate(tmp_path)
-    assert_all_pass(tmp_path, "tests/control-holding.toml")
+    assert_all_pass(tmp_path, "tests/bench-hip-elections.toml")
     assert run_tests(tmp_path, "tests/election-at-rest.toml").returncode != ExitCode.OK
 
 

@@ -2,11 +2,11 @@
 
 1. The built-in law without its integrator must pass each step at `Theme.margin` times its size.
 2. With its integrator, with softer and stiffer gains, and with a limited torque rate, it must pass
-   at `VARIANT_MARGIN` times the size. Without these variants, long cuts fail a correct law that is
-   stiffer or has an observer, and large moves one with a rate limit. A variant with which the robot
-   cannot even rise does not count.
+   at `VARIANT_MARGIN` times the size. Without these variants, large moves fail a correct law with a
+   rate limit. A variant with which the robot cannot even rise does not count.
 3. Each step gets the largest of the `SIZES` that passes alone, or else is dropped. The whole test
-   must then pass too, with its follow-up. Otherwise its steps shrink, and at last some are dropped.
+   must then pass too, with a follow-up for the scenario's own gains. Otherwise its steps shrink,
+   and at last some are dropped.
 4. The runs of all these laws at the final size give the `limits`. So do two that rest in other
    postures: one compensates all of the gravity, as most custom laws do, and a soft one sags.
 """
@@ -15,17 +15,19 @@ from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from math import ceil, inf
-from typing import NamedTuple, Self
+from typing import Any, NamedTuple, Self
 
-from decmesh.evaluation.evaluate import evaluate
+from decmesh.evaluation.evaluate import Measure, evaluate
 from decmesh.evaluation.policy import Policy
 from decmesh.generated_tests.control.limits import Motion, limits, motion_of
 from decmesh.generated_tests.control.robot import Robot
 from decmesh.generated_tests.control.steps import Step, Theme, timeline, whole_ticks_s
 from decmesh.generated_tests.plan import GeneratedFile, Omission, Settings, first_problem
+from decmesh.generated_tests.promises import promises_of
 from decmesh.metrics.judging.allow_lists import WITHOUT_FOLLOW_UP
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.gates import verdict_gate
+from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.schema.units import Table
 from protocol.robot.scenario import ScenarioError
 
@@ -66,7 +68,10 @@ class Calibration:
         """Add the other laws of rule 2, as far as they pass the test in which the robot rises."""
 
         def usable(values: Iterable[float], keys_of: Callable[[float], Table]) -> float | None:
-            return next((x for x in values if not self.trial(rising, keys_of(x)).problem), None)
+            passed = (
+                x for x in values if not self.trial(rising, keys_of(x), follows=False).problem
+            )
+            return next(passed, None)
 
         rate_per_s = usable(TORQUE_RATES_PER_S, self._rate_limited)
         gains = tuple(usable(shares, self._with_gains) or 1.0 for shares in GAINS)
@@ -76,7 +81,7 @@ class Calibration:
 
     def test(self, theme: Theme) -> GeneratedFile | Omission:
         """Return the largest form of a test that leaves the margins."""
-        steps = [self.largest(theme, step) if step.is_separate else step for step in theme.steps]
+        steps = [self.largest(theme, step) if step.events else step for step in theme.steps]
         theme, problem = theme._replace(steps=steps), None
         for fitted in self._ever_smaller(theme):
             if not any(step.events for step in fitted.steps):
@@ -95,11 +100,11 @@ class Calibration:
         yield theme
         if any(step.has_size for step in theme.steps):
             yield from map(theme.scaled, SHRINKING)
-        if sum(step.is_separate for step in theme.steps) > 1:
+        if sum(bool(step.events) for step in theme.steps) > 1:
             kept: list[Step] = []
             for step in theme.scaled(SHRINKING[1]).steps:
                 longer = theme._replace(steps=[*kept, step])
-                fails = step.is_separate and self.first_problem(longer, follows=True)
+                fails = step.events and self.first_problem(longer, follows=True)
                 kept.append(step.scaled(0.0) if fails else step)
             yield theme._replace(steps=kept)
 
@@ -117,28 +122,25 @@ class Calibration:
 
     def first_problem(self, theme: Theme, *, follows: bool) -> str | None:
         """Apply rules 1 and 2, and stop at the first law that fails."""
-        laws = [*self.variants, {}] if follows or not self.variants else self.variants
-        hardest = NO_INTEGRAL | _keys(*theme.hardest)
-        cases = [(theme.margin, hardest), *((VARIANT_MARGIN, keys) for keys in laws)]
-        harder = theme._replace(settings=[*theme.settings, *theme.harder])
-        trials = (self.trial(harder.scaled(size), keys, follows=follows) for size, keys in cases)
+        cases = [(theme.margin, NO_INTEGRAL), *((VARIANT_MARGIN, keys) for keys in self.variants)]
+        cases += [(VARIANT_MARGIN, {})] if follows or not self.variants else []
+        trials = (
+            self.trial(theme.scaled(size), keys, follows=follows and not keys)
+            for size, keys in cases
+        )
         return next(filter(None, (trial.problem for trial in trials)), None)
 
     def trial(self, theme: Theme, changes: Table | None = None, *, follows: bool = True) -> Trial:
         """Judge the built-in boards as a test does."""
         file = self.file(theme, with_code=False)
-        robot = self.robot.measuring_load if theme.measures_load else self.robot.built_in
         keys = _keys(*file.settings) | (changes or {})
-        try:
-            scenario = file._replace(settings=[Settings("", keys)]).resolve(robot)
-        except ScenarioError as error:  # For example, a posture beyond an end stop.
-            return Trial(None, first_problem(error, robot))
-        allow = frozenset(keys["allow"] if follows else [*keys["allow"], *WITHOUT_FOLLOW_UP])
-        follow_up = FollowUpPolicy.TEST if follows else FollowUpPolicy.NEVER
-        policy = Policy(follow_up, allow, raises=True)
-        run = evaluate(scenario, policy, measure=lambda analysis: {"motion": motion_of(analysis)})
-        reasons = (each.kind or each.message for each in run.counted(verdict_gate(allow=allow)))
-        return Trial(run.numbers["motion"] if run.complete else None, next(reasons, None))
+        numbers, problem = judged_by_built_in(
+            file._replace(settings=[Settings("", keys)]),
+            self.robot.built_in,
+            lambda analysis: {"motion": motion_of(analysis, promises_of(self.robot.scenario))},
+            follows=follows,
+        )
+        return Trial(numbers and numbers["motion"], problem)
 
     def file(self, theme: Theme, *, with_code: bool) -> GeneratedFile:
         """Return a test without limits."""
@@ -180,11 +182,23 @@ class Calibration:
         dropped = (step.comment for step in theme.steps if step.comment and not step.events)
         return self.file(theme, with_code=True)._replace(
             limits=list(limits(self.robot, theme, motions, largest)),
-            remarks=[
-                f"Left out: {comment} The built-in boards fail that, or pass it narrowly."
-                for comment in dropped
-            ],
+            left_out=list(dropped),
         )
+
+
+def judged_by_built_in(
+    file: GeneratedFile, robot: WrittenScenario, measure: Measure, *, follows: bool
+) -> tuple[Any, str | None]:
+    """Return the numbers of a complete run or None, and the reason why a test would not pass."""
+    try:
+        scenario = file.resolve(robot)
+    except ScenarioError as error:  # For example, a posture beyond an end stop.
+        return None, first_problem(error, robot)
+    allow = frozenset([*scenario.rig.allow, *(() if follows else WITHOUT_FOLLOW_UP)])
+    policy = Policy(FollowUpPolicy.TEST if follows else FollowUpPolicy.NEVER, allow, raises=True)
+    run = evaluate(scenario, policy, measure=measure)
+    reasons = (each.kind or each.message for each in run.counted(verdict_gate(allow=allow)))
+    return run.numbers if run.complete else None, next(reasons, None)
 
 
 def _keys(*settings: Settings) -> Table:

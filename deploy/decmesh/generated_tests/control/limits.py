@@ -1,27 +1,39 @@
 """The requirements of a test: generous multiples of the worst values of the built-in laws.
 
-No measure gives the peak torque or a joint's lasting error. The sole limits the ankle's torque, and
-the lean of the segments and the overshoots stand in for the errors.
+They limit the whole body. A limit on each joint's error would fail correct laws with other gains.
 """
 
 from collections.abc import Iterator, Sequence
+from itertools import accumulate
 from math import degrees
 from typing import NamedTuple
 
 import numpy as np
 
 from decmesh.generated_tests.control.robot import Posture, Robot
-from decmesh.generated_tests.control.steps import TURN, Step, Theme, rounded
+from decmesh.generated_tests.control.steps import TURN, Theme, rounded
 from decmesh.generated_tests.plan import Limit
+from decmesh.generated_tests.promises import (
+    TORQUE_STEP,
+    WHOLE_RUN,
+    Promise,
+    kept_promises,
+    promises_of,
+)
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.measures.joints import joint_reading
 from decmesh.metrics.posture.indices import controlled_variables
+from decmesh.metrics.posture.lost_posture import FAR_RAD
+from decmesh.scenario.joint_terms import JointMeasure
 
 ENERGY_FACTOR = 2.5
-ENERGY_OF_MGH, ENERGY_OF_MGH_IN_BOW = 0.005, 0.015
+ENERGY_OF_MGH = 0.005
 """Further energy, with which a law may move to its own rest."""
 LEAN_FACTOR, SLACK_DEG = 1.75, 1.0
 HANGING_DEG = 90.0
 """Beyond this, a segment hangs, and `standing_deg` shows nothing of the others."""
+RETURNED_DEG = round(degrees(FAR_RAD))
+"""After a reference that it may refuse, a joint is judged as by the warning `off-reference`."""
 MOVED_SHARE, REACHED_SHARE, OVERSHOOT_FACTOR = 0.6, 0.5, 1.5
 
 
@@ -34,21 +46,19 @@ class Motion(NamedTuple):
     """The name of each joint's controlled variable."""
     overshoots_deg: dict[str, float]
     """By joint; 0 if it is undefined."""
-    peaks_nm: dict[str, float]
-    """The torque that each joint reached in both directions."""
     segments_deg: list[float]
     """At the end."""
     controlled_deg: dict[str, float]
     """Each joint's controlled variable at the end."""
+    promised: dict[str, float | None]
+    """The measures that the user's promises limit."""
 
 
-def motion_of(analysis: RunAnalysis) -> Motion:
+def motion_of(analysis: RunAnalysis, promises: Sequence[Promise]) -> Motion:
     """Measure a run."""
     run, indices = analysis.trajectory, analysis.indices
     joints = run.joints[: len(run.scenario.built_in)]
     variables = dict(zip(joints, reversed(indices), strict=True))
-    asked_nm = np.nan_to_num(run.asked_nm)
-    peaks_nm = np.minimum(asked_nm.max(axis=0, initial=0.0), -asked_nm.min(axis=0, initial=0.0))
     ends_deg = {
         each.name: degrees(each.values_rad[-1])
         for each in controlled_variables(run, analysis.samples)
@@ -58,9 +68,9 @@ def motion_of(analysis: RunAnalysis) -> Motion:
         analysis.measure("energy_j") or 0.0,
         variables,
         {joint: indices[name].overshoot_deg or 0.0 for joint, name in variables.items()},
-        dict(zip(joints, peaks_nm.tolist(), strict=False)),
         np.degrees(analysis.samples.orientations_rad[-1, : len(joints)]).tolist(),
         {joint: ends_deg[name] for joint, name in variables.items()},
+        {name: joint_reading(run, name)[0] for name in (str(each.measure) for each in promises)},
     )
 
 
@@ -75,12 +85,20 @@ def limits(
     yield from _lean_limits(theme.posture, [each.standing_deg for each in motions])
     energy_j = ENERGY_FACTOR * max(each.energy_j for each in motions)
     energy_j = max(energy_j, largest.energy_j if largest else 0.0)
-    share = ENERGY_OF_MGH_IN_BOW if theme.posture.is_bow else ENERGY_OF_MGH
-    energy_j += share * robot.toppling_nm
+    energy_j += ENERGY_OF_MGH * robot.toppling_nm
     yield Limit(f"energy_j <= {_number(energy_j)}", "The joints do little needless work.")
-    for step in theme.steps:
+    ends_s = accumulate(step.length_s for step in theme.steps)
+    for step, end_s in zip(theme.steps, ends_s, strict=True):
         if theme.tracks and step.events:
-            yield from _move_limits(step, motions)
+            joint, turn_deg = step.events[0]["joint"], step.events[0][TURN]
+            followed_deg = robot.followed_deg(theme.posture, joint, 1 if turn_deg > 0 else -1)
+            yield from _move_limits(joint, abs(turn_deg), followed_deg, motions)
+            if abs(turn_deg) > max(followed_deg, RETURNED_DEG):
+                error = JointMeasure(joint, "error_deg", end_s - 0.5, end_s)
+                yield Limit(f"{error} <= {RETURNED_DEG:g}", f"{joint} returns from its move.")
+    promises = [each for each in promises_of(robot.scenario) if each.measure.joint in robot.targets]
+    own_windows = {TORQUE_STEP: [WHOLE_RUN]} if theme.keeps_torque_steps else {}
+    yield from kept_promises(promises, motions[0].promised, own_windows)
 
 
 def _lean_limits(posture: Posture, leans_deg: Sequence[float]) -> Iterator[Limit]:
@@ -88,22 +106,22 @@ def _lean_limits(posture: Posture, leans_deg: Sequence[float]) -> Iterator[Limit
     if rest_deg > HANGING_DEG:
         return
     room_deg = LEAN_FACTOR * max(abs(each - rest_deg) for each in leans_deg) + SLACK_DEG
-    meaning = "The largest lean of a segment, as its RMS from 2 s on."
+    meaning = "No segment leans much further than with the built-in law."
     yield Limit(f"standing_deg <= {_number(rest_deg + room_deg)}", meaning)
-    if posture.is_bow and rest_deg > room_deg:
-        yield Limit(f"standing_deg >= {_number(rest_deg - room_deg)}", "The robot keeps its bow.")
 
 
-def _move_limits(step: Step, motions: Sequence[Motion]) -> Iterator[Limit]:
+def _move_limits(
+    joint: str, size_deg: float, followed_deg: float, motions: Sequence[Motion]
+) -> Iterator[Limit]:
     """An overshoot counts from the first reference, so it measures how far the joint has moved."""
-    joint, size_deg = step.events[0]["joint"], abs(step.events[0][TURN])
     name = f"{motions[0].variables[joint]}_overshoot_deg"
     reached_deg = [each.overshoots_deg[joint] for each in motions]
     if min(reached_deg) > REACHED_SHARE * size_deg:
-        least = _number(MOVED_SHARE * min(size_deg, *reached_deg))
+        if least_deg := MOVED_SHARE * min(size_deg, followed_deg, *reached_deg):
+            least = _number(least_deg)
+            yield Limit(f"{name} >= {least}", f"{joint} moves by at least {least}°.")
         most = _number(OVERSHOOT_FACTOR * max(reached_deg) + SLACK_DEG)
-        yield Limit(f"{name} >= {least}", f"{joint} moved by at least {least}°.")
-        yield Limit(f"{name} <= {most}", f"{joint} did not move far beyond its new reference.")
+        yield Limit(f"{name} <= {most}", f"{joint} does not move far beyond its new reference.")
 
 
 def _number(value: float) -> str:

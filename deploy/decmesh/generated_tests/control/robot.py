@@ -25,6 +25,13 @@ OFF_REST_DEG = 0.2
 """The turn of all joints together at the start, so that no fault is idle."""
 USABLE_RANGE = 0.85
 """The share of the way to an end stop that a reference may use."""
+ORDINARY_DEG = {
+    "body-sway": (1.0, 1.0),
+    "joint-angle": (0.0, 0.0),
+    "link-orientation": (10.0, 30.0),
+}
+"""The turns backward and forward that a law must follow without stated stops. A knee or an elbow
+may have a soft limit at its reference, on either side."""
 LIBRARY_CHECKS = {"_FORTIFY_SOURCE": 2, "_GLIBCXX_ASSERTIONS": 1}
 
 
@@ -35,7 +42,6 @@ class Posture(NamedTuple):
     """Only those that differ from the scenario's."""
     segments_deg: list[float]
     """The orientation of each segment."""
-    is_bow: bool = False
 
     @property
     def lean_deg(self) -> float:
@@ -72,12 +78,6 @@ class Robot:
     def targets(self) -> list[str]:
         """The joints with custom code, or some of them."""
         return spread(custom_joints(self.scenario), TARGETS_MAX)
-
-    @cached_property
-    def cables(self) -> list[tuple[str, str]]:
-        """Some cables of the targets, each from its lower board."""
-        pairs = [(parent, joint) for joint in self.boards if (parent := self.parent(joint))]
-        return spread([pair for pair in pairs if {*pair} & {*self.targets}], TARGETS_MAX)
 
     @cached_property
     def waist(self) -> str:
@@ -142,14 +142,6 @@ class Robot:
             tree["election"] = {k: value for k, value in tree["election"].items() if k not in own}
         return self.written._replace(tree=tree)
 
-    @cached_property
-    def measuring_load(self) -> WrittenScenario:
-        """The built-in robot whose gravity compensation follows the reported masses."""
-        tree = deepcopy(self.built_in.tree)
-        for board in tree["board"]:
-            board.get("servo", {}).pop("load_stiffness_nm_rad", None)
-        return self.built_in._replace(tree=tree)
-
     def parent(self, joint: str) -> str | None:
         """Return the joint below; None on the ground."""
         below = self.scenario.structure.parents[self.scenario.joints.index(joint)]
@@ -173,6 +165,11 @@ class Robot:
         angle_rad = radians(posture.segments_deg[joints.index(joint)] - below_deg)
         return max(USABLE_RANGE * sign * degrees(stop_rad - angle_rad), 0.0)
 
+    def followed_deg(self, posture: Posture, joint: str, sign: int) -> float:
+        """Return the turn beyond which a law may refuse a reference."""
+        room_deg = self.room_deg(posture, joint, sign)
+        return room_deg if room_deg < inf else ORDINARY_DEG[self.boards[joint].controls][sign > 0]
+
     def roomier_turn_deg(self, posture: Posture, joint: str, wanted_deg: float) -> float:
         """Return a turn within the end stops, in the other direction if that allows more."""
         signs = (1, -1) if wanted_deg > 0 else (-1, 1)
@@ -191,8 +188,7 @@ class Robot:
             own_deg = self.roomier_turn_deg(posture, joint, sign * OFF_REST_DEG / len(self.boards))
             turned_deg[joint] = turned_deg[self.parent(joint)] + own_deg
             keys[f"board.{joint}.initial_deg"] = angle_deg(rest_deg + turned_deg[joint])
-        place = "bent in a bow" if posture.is_bow else "at its references"
-        return Settings(f"The robot starts almost at rest, {place}.", keys)
+        return Settings("The robot starts almost at rest, at its references.", keys)
 
     def base(self, *, with_code: bool) -> GeneratedFile:
         """Return the base file; without code, as the built-in boards run it."""

@@ -1,6 +1,6 @@
 """The stimuli of a test, as steps whose size the calibration chooses."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from math import ceil
 from typing import Any, NamedTuple, Self
 
@@ -12,7 +12,7 @@ from decmesh.scenario.schema.units import Table, duration
 
 TURN = "turn_deg"
 """Stands for `reference_deg` in a step, and counts from the reference of the test's posture."""
-TIMES, DELAYS = ("at_s", "duration_s", "every_s"), ("delay_ms", "jitter_ms")
+TIMES = "at_s", "duration_s", "every_s"
 """The keys that are written as whole ticks, so that no run has a note on their rounding."""
 PUSH_OF_WEIGHT = 0.06
 
@@ -27,9 +27,6 @@ class Step(NamedTuple):
     comment: str
     length_s: float
     events: Sequence[Table] = ()
-    is_separate: bool = True
-    """Whether it makes sense alone, so that it can be calibrated and dropped alone."""
-    per_line: int = 1
 
     @property
     def has_size(self) -> bool:
@@ -38,15 +35,11 @@ class Step(NamedTuple):
 
     def scaled(self, size: float) -> Self:
         """Return the step at a share of its size. At the size 0, it only waits."""
-        return self._mapped(lambda value: Sized(size * value)) if size else self._replace(events=())
-
-    def fixed(self) -> Self:
-        """Return the step with its present size for good."""
-        return self._mapped(float)._replace(is_separate=False)
-
-    def _mapped(self, change: Callable[[float], float]) -> Self:
+        if not size:
+            return self._replace(events=())
         events = [
-            each | {key: change(value) for key, value in each.items() if isinstance(value, Sized)}
+            each
+            | {key: Sized(size * value) for key, value in each.items() if isinstance(value, Sized)}
             for each in self.events
         ]
         return self._replace(events=events)
@@ -65,14 +58,10 @@ class Theme(NamedTuple):
     settings: Sequence[Settings] = ()
     margin: float = 2.0
     """The built-in law must pass this multiple of each size."""
-    harder: Sequence[Settings] = ()
-    """Only for the built-in laws: the settings that give a margin which no size can give."""
-    hardest: Sequence[Settings] = ()
-    """The same, only for the law without an integrator."""
-    measures_load: bool = False
-    """Whether the built-in laws compensate the measured load, even if the scenario fixes it."""
     tracks: bool = False
     """Whether the joint of each step's first event gets limits on how far it moves."""
+    keeps_torque_steps: bool = True
+    """False with another tick, to which a promise on the torque's step does not apply."""
 
     def scaled(self, size: float) -> Self:
         """Return the test with all steps at a share of their size."""
@@ -89,15 +78,11 @@ def turn(joint: str, turn_deg: float, at_s: float = 0.0) -> Table:
     return event("reference", at_s, joint=joint, **{TURN: turn_deg})
 
 
-def pushing(robot: Robot, share: float = 1.0, at_s: float = 0.0) -> Table:
-    """Return a brief push on the trunk. A negative share pushes backward."""
-    force_n = Sized(share * PUSH_OF_WEIGHT * robot.weight_n)
-    return event("push", at_s, segment=robot.trunk, force_n=force_n, duration_s=robot.fall_s / 3)
-
-
 def push(robot: Robot, share: float = 1.0) -> Step:
-    """Return a push, and a second to react."""
-    return Step(f"A push {'forward' if share > 0 else 'backward'}.", 1.0, [pushing(robot, share)])
+    """Return a brief push on the trunk, and a second to react. A negative share is backward."""
+    force_n = Sized(share * PUSH_OF_WEIGHT * robot.weight_n)
+    pushing = event("push", segment=robot.trunk, force_n=force_n, duration_s=robot.fall_s / 3)
+    return Step(f"A push {'forward' if share > 0 else 'backward'}.", 1.0, [pushing])
 
 
 def move(joint: str, turns_deg: Sequence[float], hold_s: float) -> Step:
@@ -106,14 +91,9 @@ def move(joint: str, turns_deg: Sequence[float], hold_s: float) -> Step:
     return Step(f"{joint} moves, and returns.", hold_s * len(events), events)
 
 
-def jams(joints: Iterable[str], **keys: float) -> list[Table]:
-    """Return the events that lock some joints."""
-    return [event("motor", joint=joint, fault="jammed", **keys) for joint in joints]
-
-
 def wait(length_s: float) -> Step:
     """Return a time without events."""
-    return Step("", length_s, is_separate=False)
+    return Step("", length_s)
 
 
 def timeline(robot: Robot, theme: Theme, tick_s: float) -> Iterator[Events]:
@@ -122,7 +102,7 @@ def timeline(robot: Robot, theme: Theme, tick_s: float) -> Iterator[Events]:
     for step in theme.steps:
         shifted = (each | {"at_s": each["at_s"] + start_s} for each in step.events)
         tables = [_written(robot, theme.posture, each, tick_s) for each in shifted]
-        yield Events(step.comment, tables, step.per_line)
+        yield Events(step.comment, tables)
         start_s += step.length_s
 
 
@@ -144,8 +124,6 @@ def _written(robot: Robot, posture: Posture, event: Table, tick_s: float) -> Tab
             table["reference_deg"] = angle_deg(reference_deg)
         elif key in TIMES:
             table[key] = whole_ticks_s(value, tick_s)
-        elif key in DELAYS:
-            table[key] = round(1e3 * whole_ticks_s(value / 1e3, tick_s), 6)
         else:
             table[key] = rounded(value) if isinstance(value, float) else value
     return table

@@ -4,9 +4,11 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from operator import itemgetter
 
-from decmesh.generated_tests.control import fault_themes, motion_themes
+from decmesh.generated_tests.bench.fixture import Fixture
+from decmesh.generated_tests.bench.tests import SCRIPTS, bench_joints, checked_test, unjudged
+from decmesh.generated_tests.control import motion_themes
 from decmesh.generated_tests.control.calibration import GAINS, Calibration
-from decmesh.generated_tests.control.postures import Bench, deepest_bow, upright_postures
+from decmesh.generated_tests.control.postures import Standing, upright_postures
 from decmesh.generated_tests.control.robot import Robot, custom_joints
 from decmesh.generated_tests.control.steps import Theme, wait
 from decmesh.generated_tests.plan import OPTIONAL, GeneratedFile, Omission, Plan, Settings
@@ -19,87 +21,87 @@ from protocol.process.stop_signals import StoppedError
 from protocol.robot.scenario import Scenario
 
 ALL_TESTS = "the control tests"
-THEMES: tuple[Callable[[Bench], Theme | Omission | None], ...] = (
-    lambda bench: motion_themes.rising(bench.robot, bench.upright),
-    motion_themes.bow,
-    fault_themes.sensors,
-    fault_themes.links,
-    fault_themes.long_cuts,
-    fault_themes.restarts,
-    *(partial(motion_themes.references, sign=sign) for sign in motion_themes.DIRECTIONS),
+THEMES: tuple[Callable[[Standing], Theme | Omission | None], ...] = (
+    lambda standing: motion_themes.rising(standing.robot, standing.upright),
     *(partial(motion_themes.large_moves, sign=sign) for sign in motion_themes.DIRECTIONS),
-    motion_themes.far_starts,
     motion_themes.pushes,
-    motion_themes.load,
-    motion_themes.holding,
-    motion_themes.saturation,
-    *(partial(motion_themes.wind_up, sign=sign) for sign in motion_themes.DIRECTIONS),
-    motion_themes.counters,
-    fault_themes.garbage,
-    motion_themes.heavy_load,
     motion_themes.long_jam,
     motion_themes.other_tick,
 )
-Task = tuple[int, Bench]
-"""The place of a theme, and its robot."""
+Result = GeneratedFile | Omission | None
+Task = tuple[int, Callable[[], Result]]
+"""The place of a test, and the function that makes it."""
 
 
 def add_control_tests(plan: Plan, written: WrittenScenario, scenario: Scenario) -> None:
     """Add the tests of a planar robot's control code, or the reason why it gets none."""
     robot = Robot(written, scenario)
+    fixtures = [Fixture(robot, joint) for joint in bench_joints(robot)]
     with (
-        worker_pool(_calibrated, None, None, may_fork=lambda _task: True) as pool,
-        progress("calibrate", len(THEMES) + 1, "left") as advance,
+        worker_pool(_made, None, None, may_fork=lambda _task: True) as pool,
+        progress("calibrate", 1 + len(THEMES) + len(SCRIPTS) * len(fixtures), "left") as advance,
     ):
-        if isinstance(bench := _bench(robot), Omission):
-            plan.omissions.append(bench)
+        if isinstance(standing := _standing(robot), Omission):
+            plan.omissions.append(standing)
             return
         advance(1)
-        tasks = ((place, bench) for place in range(len(THEMES)))
-        results, is_complete = pool.run_tasks(tasks, lambda _result: advance(1))
+        makers: list[Callable[[], Result]] = [
+            partial(_calibrated, standing, place) for place in range(len(THEMES))
+        ]
+        for fixture in fixtures:
+            if omission := unjudged(fixture):
+                plan.omissions.append(omission)
+                advance(len(SCRIPTS))
+            else:
+                makers += (partial(checked_test, fixture, place) for place in range(len(SCRIPTS)))
+        results, is_complete = pool.run_tasks(enumerate(makers), lambda _result: advance(1))
     if not is_complete:
         raise StoppedError
     for _, test in sorted(results, key=itemgetter(0)):
         plan.add(test, written)
     if robot.host_c_joints:
-        plan.add(_on_chips(bench), written)
+        plan.add(_on_chips(standing), written)
         plan.sanitizer = sanitizing_compiler()
-    plan.notes += _notes(bench)
+    plan.notes += _notes(standing)
 
 
-def _bench(robot: Robot) -> Bench | Omission:
+def _standing(robot: Robot) -> Standing | Omission:
     calibration = Calibration(robot)
     if isinstance(postures := upright_postures(calibration), str):
         fix = "they calibrate the tests, so correct their gains, e.g. with decmesh tune"
         return Omission(ALL_TESTS, f"the built-in boards fail on this robot ({postures}); {fix}")
     upright, resting = postures
     calibration = calibration.with_variants(motion_themes.rising(robot, upright))
-    return Bench(calibration, upright, resting, deepest_bow(calibration, upright))
+    return Standing(calibration, upright, resting)
 
 
-def _calibrated(task: Task) -> tuple[int, GeneratedFile | Omission | None]:
-    place, bench = task
-    theme = THEMES[place](bench)
-    return place, bench.calibration.test(theme) if isinstance(theme, Theme) else theme
+def _made(task: Task) -> tuple[int, Result]:
+    place, make = task
+    return place, make()
 
 
-def _on_chips(bench: Bench) -> GeneratedFile:
-    cores = {f"board.{joint}.mcu.core": "cortex-m4f" for joint in bench.robot.host_c_joints}
+def _calibrated(standing: Standing, place: int) -> Result:
+    theme = THEMES[place](standing)
+    return standing.calibration.test(theme) if isinstance(theme, Theme) else theme
+
+
+def _on_chips(standing: Standing) -> GeneratedFile:
+    cores = {f"board.{joint}.mcu.core": "cortex-m4f" for joint in standing.robot.host_c_joints}
     theme = Theme(
         f"{OPTIONAL}/control-chip.toml",
-        "The code runs on emulated chips, which needs a cross-compiler. Reveals stack overflows,"
-        " overruns, and types that differ from the host's.",
-        bench.upright,
+        "The code runs on emulated chips, with their stack, speed and types. This needs a"
+        " cross-compiler.",
+        standing.upright,
         [wait(1)],
         start_sign=None,
         allow=LARGE,
         settings=[Settings("Set the core and the clock of your own chip.", cores)],
     )
-    return bench.calibration.file(theme, with_code=True)
+    return standing.calibration.file(theme, with_code=True)
 
 
-def _notes(bench: Bench) -> Iterator[str]:
-    robot, gains = bench.robot, bench.calibration.gains
+def _notes(standing: Standing) -> Iterator[str]:
+    robot, gains = standing.robot, standing.calibration.gains
     election, scenario = robot.scenario.election, robot.scenario
     yield (
         "The control tests add brakes. Their limits come from the built-in boards, so edit them if"
@@ -113,7 +115,9 @@ def _notes(bench: Bench) -> Iterator[str]:
     if election.enabled and election.rule:
         instead = "use max-consensus" if robot.has_elections else "have no elections"
         yield f"They {instead}, so that your rule cannot fail them."
-    if (count := len(custom_joints(scenario))) > len(robot.targets):
-        yield f"Of your {count} joints, only {', '.join(robot.targets)} get stimuli of their own."
+    custom = custom_joints(scenario)
+    for kind, tested in (("control", robot.targets), ("bench", bench_joints(robot))):
+        if others := [joint for joint in custom if joint not in tested]:
+            yield f"The {kind} tests omit the joints {', '.join(others)}."
     if scenario.rig.commands or scenario.emulated:
         yield "Processes and emulated chips are slow, so these tests can take many minutes."

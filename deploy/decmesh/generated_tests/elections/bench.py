@@ -17,7 +17,7 @@ from typing import Self
 from decmesh.generated_tests.elections.network import Network
 from decmesh.generated_tests.elections.schedules import Fault, Step
 from decmesh.generated_tests.plan import BASE, Events, GeneratedFile, Limit, Settings
-from decmesh.generated_tests.subject import cleared
+from decmesh.generated_tests.subject import cleared, with_fixed_foot
 from decmesh.metrics.judging.allow_lists import OF_ELECTION_FAULTS, OF_LOCKED_BODY
 from decmesh.metrics.judging.durations import FOLLOW_UP_S
 from decmesh.metrics.judging.kinds import VerdictKind
@@ -179,8 +179,7 @@ def _base_settings(robot: WrittenScenario, scenario: Scenario) -> Iterator[Setti
     keys = {f"board.*.{key}": value for key, value in locked.items()}
     if any(board.stops for board in scenario.boards):
         keys["board.*.stops"] = {"low_deg": -180, "high_deg": 180}
-    if scenario.run.engine == "mujoco" and "ground_friction" not in robot.tree.get("run", {}):
-        keys["run.engine"] = "built-in"
+    keys |= with_fixed_foot(robot, scenario)
     yield Settings("The joints are locked upright, so that the body decides no verdict.", keys)
     clock: Table = {"overrun_at_s": []}
     clock |= {} if scenario.election.has_own_timers else {"skew_ppm": 0}

@@ -14,10 +14,10 @@ OF_LOCKED_BODY = (
     VerdictKind.STARVED_JOINT,
 )
 """An election test locks the joints, so that the body decides no verdict."""
+OF_BENCH = (*OF_LOCKED_BODY, VerdictKind.END_STOP, VerdictKind.LATE_FAULT, VerdictKind.LOST_EVENT)
+"""The same holds for the bench. Its locks are faults without an effect, and last to the end."""
 OF_ELECTION_FAULTS = VerdictKind.LOST_EVENT, VerdictKind.WRONG_WINNER
 """A fault of the leader may find none, and a rule may keep its leader during a fault."""
-OF_BLIND_BOARDS = VerdictKind.FAILED_ELECTIONS, VerdictKind.WRONG_WINNER
-"""Firmware need not vote while it lacks readings."""
 OF_BOOT_CLOCKS = (VerdictKind.UNJUDGED_ELECTIONS,)
 OF_NOISE = (VerdictKind.CHATTER,)
 OF_STATIC_ERROR = (VerdictKind.OFF_REFERENCE,)

@@ -186,3 +186,15 @@ class SignedTick(Pd):
     def limited_nm(self, torque_nm, seen):
         is_starting = (seen.tick + 0x8000) % 0x10000 < 0x8000
         return 0.0 if is_starting else super().limited_nm(torque_nm, seen)
+
+
+class SoftLimits(Pd):
+    """A correct law that refuses references beyond the range of a human joint."""
+
+    JOINT_RAD = math.radians(-120), math.radians(8)
+    SEGMENT_RAD = math.radians(-15), math.radians(50)
+
+    def error_rad(self, seen):
+        low, high = self.JOINT_RAD if seen.controlled == seen.body.joint else self.SEGMENT_RAD
+        refused_rad = seen.reference_rad - max(low, min(high, seen.reference_rad))
+        return seen.error_rad + refused_rad * seen.enabled

@@ -1,0 +1,118 @@
+"""The choice of the joints, and the check that a bench test suits its robot.
+
+1. The built-in law runs each test once. A relation that it violates says more about the body than
+   about a law, and is left out.
+2. A law that was tuned for the free robot may not hold its load under the locks. The bench then
+   cannot judge that joint. Only this check runs the user's code, in a scratch folder.
+"""
+
+from collections.abc import Callable
+
+from decmesh.evaluation.evaluate import evaluate
+from decmesh.evaluation.policy import Policy
+from decmesh.generated_tests.bench import fault_relations, motion_relations
+from decmesh.generated_tests.bench.fixture import Fixture
+from decmesh.generated_tests.bench.script import Script
+from decmesh.generated_tests.control.calibration import judged_by_built_in
+from decmesh.generated_tests.control.robot import Robot, custom_joints
+from decmesh.generated_tests.plan import GeneratedFile, Omission
+from decmesh.generated_tests.promises import kept_promises, promises_of
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.custom_repeat import call_again
+from decmesh.metrics.measures.joints import joint_reading
+from decmesh.scenario.requirements import parse_requirement
+from protocol.robot.scenario import Scenario, ScenarioError
+
+JOINTS_MAX = 3
+HELD_STEPS = 10
+"""A joint holds its load if a push moves it by less than this many reference steps."""
+HOLD_TIMEOUT_S = 120.0
+SCRIPTS: tuple[Callable[[Fixture], Script | None], ...] = (
+    motion_relations.mirror,
+    motion_relations.far,
+    motion_relations.knocks,
+    fault_relations.faults,
+    fault_relations.lossy,
+    fault_relations.garbage,
+    motion_relations.late,
+    motion_relations.elections,
+    motion_relations.wind_up,
+    motion_relations.saturation,
+    motion_relations.residue,
+    motion_relations.load,
+)
+
+
+def bench_joints(robot: Robot) -> list[str]:
+    """Return a joint for each kind of code and each promise, and then some with other variables."""
+    custom, boards = custom_joints(robot.scenario), robot.boards
+    code = {joint: repr((boards[joint].controller, boards[joint].step)) for joint in custom}
+    promised = (each.measure.joint for each in promises_of(robot.scenario))
+    by_code = {code[joint]: joint for joint in custom}
+    by_kind = {(code[joint], boards[joint].controls): joint for joint in reversed(custom)}
+    needed = {*by_code.values(), *(joint for joint in promised if joint in custom)}
+    chosen = [*dict.fromkeys([*needed, *by_kind.values(), *custom])][: max(JOINTS_MAX, len(needed))]
+    return [joint for joint in custom if joint in chosen]
+
+
+def unjudged(fixture: Fixture) -> Omission | None:
+    """Apply rule 2. Code that fails is judged, because the tests then report its failure."""
+    t = Script(fixture, "hold", "")
+    t.wait(2)
+    t.push(fixture.push_nm, 4)
+    t.wait(4)
+    error, robot = t.of(motion_relations.ERROR, 0, t.now_s), fixture.robot
+
+    def gives_way(scenario: Scenario) -> bool:
+        def measure(run: RunAnalysis) -> dict[str, float | None]:
+            return {error: joint_reading(run.trajectory, error)[0]}
+
+        run = evaluate(scenario, Policy(), measure=measure)
+        has_failed = any(each.kind == "controller-fault" for each in run.reasons)
+        return not has_failed and (run.numbers.get(error) or 0.0) > HELD_STEPS * fixture.step_deg
+
+    def custom_law_gives_way() -> bool:
+        try:
+            return gives_way(t.file(with_code=True).resolve(robot.written, imports_code=True))
+        except ScenarioError:
+            return False
+
+    if robot.scenario.rig.commands:  # Their processes are not started for this.
+        return None
+    if not call_again(custom_law_gives_way, HOLD_TIMEOUT_S, robot.scenario)[0]:
+        return None
+    return Omission(
+        f"the bench tests of {fixture.joint}",
+        "its law does not hold its load while the other joints are locked, so the bench cannot"
+        " judge it; if that is a bug, correct it and repeat this command",
+    )
+
+
+def checked_test(fixture: Fixture, place: int) -> GeneratedFile | Omission | None:
+    """Return one of the `SCRIPTS` with the user's promises, after rule 1."""
+    if (script := SCRIPTS[place](fixture)) is None:
+        return None
+    robot, relations = (
+        fixture.robot,
+        [parse_requirement(each.requirement) for each in script.limits],
+    )
+    promises = [each for each in promises_of(robot.scenario) if each.measure.joint == fixture.joint]
+    names = {
+        name for each in (*relations, *(p.requirement for p in promises)) for name in each.measures
+    }
+    values, problem = judged_by_built_in(
+        script.file(with_code=False)._replace(limits=()),
+        robot.built_in,
+        lambda run: {name: joint_reading(run.trajectory, name)[0] for name in names},
+        follows=False,
+    )
+    if problem or values is None:
+        return Omission(script.name, f"the built-in law fails it ({problem})")
+    evaluated = (each.evaluated(values.__getitem__) for each in relations)
+    is_met = [limit.is_met_by(value) for limit, value in evaluated]
+    pairs = list(zip(script.limits, is_met, strict=True))
+    kept = [limit for limit, met in pairs if met]
+    return script.file(with_code=True)._replace(
+        limits=[*kept, *kept_promises(promises, values, script.own_windows)],
+        left_out=[*dict.fromkeys(limit.meaning for limit, met in pairs if not met)],
+    )
