@@ -26,7 +26,7 @@ from decmesh.evaluation.judged_run import Numbers
 from decmesh.evaluation.policy import Policy
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.judgement import Status
-from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.metrics.judging.allow_lists import OF_LONG_SOLE
 from decmesh.scenario.formats import CURRENT_FORMAT
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.uses import TEST
@@ -247,7 +247,7 @@ def _scenario_text(
         "description": f"{subject} ends with {outcome}.",
         "require": [REQUIREMENTS[outcome]],
         # The references are chosen for their urgencies, and must not fail a corrected rule.
-        "allow": [VerdictKind.SOLE_EXCEEDED.value],
+        "allow": [*map(str, OF_LONG_SOLE)],
         "run": {"duration_s": elections * period / TICKS_PER_S, "seed": case.seed},
         "election": election,
     }
