@@ -36,7 +36,19 @@ def test_a_healthy_run_prints_each_constant_once():
 
 def test_a_mostly_failing_election_has_no_bound_on_its_latency():
     found = lines("paper", "run.duration_s=0.5", 'event=[{at_s=0.05, do="cut", link="all"}]')
-    assert "Latency median inf ms, max inf ms to agreement (simulated, 1 of 5)" in found
+    assert "Latency no median: 4 of 5 never agreed" in found
+
+
+@pytest.mark.parametrize(
+    ("cut_s", "expected"),
+    [
+        (0.35, "p50 2 ms to agreement (simulated, 4 of 5 elections); p99, max: never"),
+        (0.05, "no finite time to agreement (simulated, 1 of 5 elections); p50, p99, max: never"),
+    ],
+)
+def test_an_infinite_percentile_is_printed_in_words(cut_s, expected):
+    cut = f'event=[{{at_s={cut_s}, do="cut", link="all"}}]'
+    assert f"Latency {expected}" in lines("paper", "run.duration_s=0.5", cut, verbose=True)
 
 
 def test_a_single_board_without_a_warm_up_is_no_hot_plug():
@@ -57,7 +69,7 @@ def test_the_tour_shows_its_failed_elections_its_leaders_and_each_fault_once():
         "3 caused by ankle-knee cut (1.85 s to 2.15 s)",
         "Consensus 35 of 40 elections succeeded (max-consensus, every 100 ms)",
         "Rounds at most 2 to agreement (35 of 40 elections)",
-        "Latency median 2 ms, max inf ms to agreement (simulated, 35 of 40)",
+        "Latency median 2 ms to agreement (simulated); 5 of 40 never agreed",
         "Leaders exactly one for 86.1 % of the time",
         "several leaders for 300 ms at 1.902 s, caused by ankle-knee cut",
         "1 more time, for 200 ms",
