@@ -40,9 +40,30 @@ def test_check_names_the_loop(monkeypatch: pytest.MonkeyPatch) -> None:
         CliRunner().invoke(app, ["check", "computed-torque", *flag]) for flag in ([], ["--json"])
     )
     assert (text.exit_code, data.exit_code) == (0, 0)
+    assert "backend of ankle, knee, hip: Python (DECMESH_BOARDS=python is set)" in text.stdout
     assert "tick loop of in-process runs: Python (Python boards at ankle, knee, hip)" in text.stdout
     expected = {"backend": "Python", "reason": "Python boards at ankle, knee, hip"}
     assert json.loads(data.stdout)["tick_loop"] == expected
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("flags", "switch", "expected"),
+    [
+        ([], "", []),
+        (["--verbose"], "", ["backend", "tick loop", "scope"]),
+        ([], "python", ["tick loop"]),
+        ([], "off", ["tick loop"]),
+    ],
+)
+def test_check_prints_what_needs_no_action_only_if_verbose(
+    monkeypatch: pytest.MonkeyPatch, flags: list[str], switch: str, expected: list[str]
+) -> None:
+    monkeypatch.setenv("DECMESH_LOOP", switch)
+    result = CliRunner().invoke(app, ["check", "paper", *flags])
+    assert result.exit_code == 0
+    subjects = "backend", "tick loop", "scope"
+    assert [subject for subject in subjects if f"\n{subject}" in result.stdout] == expected
 
 
 def test_an_invalid_switch_is_pointed_out(monkeypatch: pytest.MonkeyPatch) -> None:
