@@ -25,8 +25,8 @@ from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.judged_run import Numbers
 from decmesh.evaluation.policy import Policy
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.judging.allow_lists import OF_LONG_SOLE
+from decmesh.metrics.judging.judgement import Status
 from decmesh.scenario.formats import CURRENT_FORMAT
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.uses import TEST
