@@ -47,7 +47,7 @@ class Use(NamedTuple):
     """Whether `prepare` executes and validates custom code. Other callers do so later, or never."""
     tests_requirements: bool
     tests_claims: bool
-    """Whether it applies `allow` and `[tolerate]`. Other runs accept unknown kinds in them."""
+    """Whether it applies `[tolerate]`. Other runs accept unknown kinds in it and in `allow`."""
     varied: frozenset[Topic] = frozenset()
     """The topics that a sweep reports for each point instead."""
 
