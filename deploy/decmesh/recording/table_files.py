@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 from decmesh.atomic_file import atomic_file
 from decmesh.extras import missing_extra
 from decmesh.tabular.columns import scratch_folder
+from decmesh.tabular.csv_columns import csv_rows
 from decmesh.tabular.csv_file import csv_text
 
 Column = NDArray[Any]
@@ -49,12 +50,9 @@ def write_tables(
 
 
 def _write_csv(first: Table, parts: Iterable[Table], file: IO[bytes]) -> None:
-    def write(rows: Iterable[Iterable[Any]]) -> None:
-        file.write(csv_text(rows, newline="\r\n").encode())
-
-    write([first])
+    file.write(csv_text([first], newline="\r\n").encode())
     for part in parts:
-        write(zip(*(column.tolist() for column in part.values()), strict=True))
+        file.write(csv_rows(part.values()))
 
 
 def _write_npz(first: Table, parts: Iterable[Table], file: IO[bytes]) -> None:
