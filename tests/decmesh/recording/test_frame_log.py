@@ -2,9 +2,11 @@
 
 import os
 from collections import Counter
+from dataclasses import asdict
 from pathlib import Path
 from random import Random
 
+import numpy as np
 import pytest
 
 from decmesh.metrics.network.link_counts import counts
@@ -13,6 +15,7 @@ from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.frame_log import OUTCOMES, link_frames
 from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
+from decmesh.recording.time_range import TimeRange
 from decmesh.scenario.load import load
 from protocol.robot.link_faults import LinkModel
 from protocol.wire.frames import NO_EPOCH, encode
@@ -119,6 +122,14 @@ def assert_agrees_with_the_report(frames, origin):
     assert logged == +expected
 
 
+def assert_same_link_histories(spool, mcap, time_range):
+    """A spool's frames come straight from its replay, and those of the file from its messages."""
+    replayed, stored = (collect(RecordSource(one), time_range, links=True) for one in (spool, mcap))
+    assert replayed.links.keys() == stored.links.keys()
+    for link, history in replayed.links.items():
+        np.testing.assert_equal(asdict(history), asdict(stored.links[link]))
+
+
 def two_legs(seed):
     pytest.importorskip("mujoco")
     return random_scenario(seed, legs=2)
@@ -140,6 +151,9 @@ def test_the_log_of_a_random_robot_agrees_with_its_receipts_and_counts(scenario_
     assert_agrees_with_the_torque_frames(frames, spool)
     assert_agrees_with_the_report(frames, mcap)
     rng = Random(seed)
+    assert_same_link_histories(
+        spool, mcap, TimeRange(rng.choice([0.0, 0.01]), rng.uniform(0.02, 1))
+    )
     ticks = range(start := rng.randint(1, 100), start + rng.randint(1, 200))
     joint = rng.choice(spool.scenario.joints)
     selected = [f for f in frames if f.tick in ticks and joint in (f.sender, f.receiver)]
