@@ -31,7 +31,9 @@ def cases_in(path):
     ],
 )
 def test_only_a_complete_run_of_a_study_passes(row, failed, strict):
-    facts = {"status": "fail" if failed else "pass", "evidence": {"allow": ["fall", "divergence"]}}
+    reasons = [["fatal", kind, kind] for kind in row.get("verdicts", "").split()]
+    evidence = {"allow": ["fall", "divergence"], "reasons": reasons}
+    facts = {"status": "fail" if failed else "pass", "evidence": evidence}
     cases = row_cases([row | facts], [], strict=strict)
     assert [case.name for case in cases if case.outcome == "failure"] == failed
 
