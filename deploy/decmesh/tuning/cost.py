@@ -18,12 +18,13 @@ import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.verdicts import posture_verdicts
-from decmesh.recording.trajectory import Trajectory, simulated
+from decmesh.recording.trajectory import Simulation, Trajectory
 from decmesh.scenario.lengthening import lengthened
 from decmesh.stability.closed_loop import ClosedLoop, unsupported
 from decmesh.stability.damping import growth_at_margin_per_s
 from module_agent.assembly import SANDBOXED, CustomParts
 from module_agent.firmware.config import board_config, extra_features
+from plant_server.body.mujoco_profiler import profiler_paused
 from plant_server.session.record import COMPLETE
 from protocol.robot.event_properties import properties_of
 from protocol.robot.events import BoardFault
@@ -100,7 +101,10 @@ def trial_s(scenario: Scenario) -> float:
 def simulate(scenario: Scenario, duration_s: float, custom: CustomParts = SANDBOXED) -> Trajectory:
     """Run a scenario in-process for this long, whatever its own duration."""
     ticks = max(1, round(duration_s / scenario.run.tick_s))
-    return simulated(lengthened(scenario, ticks), custom)
+    reads_traffic = bool(scenario.requirements)  # No verdict depends on it.
+    simulation = Simulation(lengthened(scenario, ticks), custom, counts_traffic=reads_traffic)
+    with profiler_paused():
+        return simulation.finish()
 
 
 def tick_work(scenario: Scenario) -> int:
