@@ -201,10 +201,10 @@ def wind_up(f: Fixture) -> Script:
     for sign in (1, -1):
         t.turn(turns_deg[sign])
         t.restart()
-        start = t.wait(15)
-        growth[sign] = t.of(SWING, start + 3, 11.9)
+        start = t.wait(22)
+        growth[sign] = t.of(SWING, start + 3, 18.9)
         meaning = "The torque does not keep growing beyond the motor's limit"
-        t.require(meaning, t.of(SWING, start + 7, 7.9), limit_nm)
+        t.require(meaning, t.of(SWING, start + 7, 14.9), limit_nm)
     t.explain("The error then reverses twice.")
     for sign in (1, -1):
         t.turn(turns_deg[sign])
