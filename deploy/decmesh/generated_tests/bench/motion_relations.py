@@ -211,6 +211,8 @@ def wind_up(f: Fixture) -> Script:
         start = t.wait(20)
         if sign not in far_signs:
             continue
+        meaning, before = "The torque falls when its error reverses", t.of(MEAN, start - 0.6, 0.5)
+        t.require(meaning, (0.9 * sign, before), (sign, t.of(MEAN, start + 8, 0.5)), f.slack_nm)
         soon, end = t.of(MEAN, start + 9, 0.5), t.of(MEAN, start + 19.4, 0.5)
         more, less = (end, soon) if sign > 0 else (soon, end)
         meaning = "The torque reverses in time after a long error"

@@ -20,8 +20,6 @@ from decmesh.metrics.judging.allow_lists import (
 )
 from decmesh.metrics.posture.settling import is_noisy
 
-MOVE_DEG = {"body-sway": 1.0, "joint-angle": 6.0, "link-orientation": 20.0}
-"""These fit a human sole."""
 RANGE_DEG = {"body-sway": 3.0, "joint-angle": 35.0, "link-orientation": 65.0}
 SLOW_DEG_S = 8.0
 """A large move waits for a law that follows its reference this slowly."""
@@ -46,7 +44,7 @@ def rising(robot: Robot, upright: Posture) -> Theme:
 def large_moves(standing: Standing, sign: int) -> Theme | Omission:
     """Moves up to the range of the joints, whatever sole they need."""
     name = f"control-range-{DIRECTIONS[sign]}.toml"
-    if not (turns_deg := _turns_deg(standing, RANGE_DEG, sign)):
+    if not (turns_deg := _turns_deg(standing, sign)):
         return Omission(name, ON_STOPS)
     may_refuse = any(
         abs(deg) > standing.robot.followed_deg(standing.upright, joint, sign)
@@ -79,22 +77,6 @@ def pushes(standing: Standing) -> Theme:
     )
 
 
-def long_jam(standing: Standing) -> Theme:
-    """A release after an error that is too small to saturate the motor."""
-    joint = _agile_joint(standing.robot)
-    wanted_deg = MOVE_DEG[standing.robot.boards[joint].controls] / 2
-    moving = move(joint, [standing.robot.roomier_turn_deg(standing.upright, joint, wanted_deg)], 10)
-    events = [event("motor", joint=joint, fault="jammed", duration_s=10), *moving.events]
-    return Theme(
-        f"{OPTIONAL}/control-long-jam.toml",
-        "A joint is released after a long jam. A correct law fails here if only the torque limit"
-        " stops its fast integrator.",
-        standing.upright,
-        [Step(f"{joint} cannot follow its reference, which returns as the jam ends.", 16, events)],
-        allow=LARGE,
-    )
-
-
 def other_tick(standing: Standing) -> Theme:
     """The first test at half the rate or, if the built-in boards fail there, at twice the rate."""
     theme = rising(standing.robot, standing.upright)
@@ -112,17 +94,12 @@ def other_tick(standing: Standing) -> Theme:
     return faster if standing.calibration.first_problem(slower, follows=False) else slower
 
 
-def _turns_deg(standing: Standing, sizes_deg: dict[str, float], sign: int) -> dict[str, float]:
+def _turns_deg(standing: Standing, sign: int) -> dict[str, float]:
     """Return the turn of each target that has room for one."""
     robot, turns_deg = standing.robot, {}
     for joint in robot.targets:
-        size_deg = sizes_deg[robot.boards[joint].controls]
+        size_deg = RANGE_DEG[robot.boards[joint].controls]
         if (room_deg := robot.room_deg(standing.upright, joint, sign)) > 1.0:
             refused_deg = robot.followed_deg(standing.upright, joint, sign) + REFUSED_DEG_MAX
             turns_deg[joint] = sign * min(size_deg, room_deg, refused_deg)
     return turns_deg
-
-
-def _agile_joint(robot: Robot) -> str:
-    """Return the target that can move the furthest; among equals, the highest."""
-    return max(reversed(robot.targets), key=lambda joint: MOVE_DEG[robot.boards[joint].controls])

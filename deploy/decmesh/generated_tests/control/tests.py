@@ -25,7 +25,6 @@ THEMES: tuple[Callable[[Standing], Theme | Omission | None], ...] = (
     lambda standing: motion_themes.rising(standing.robot, standing.upright),
     *(partial(motion_themes.large_moves, sign=sign) for sign in motion_themes.DIRECTIONS),
     motion_themes.pushes,
-    motion_themes.long_jam,
     motion_themes.other_tick,
 )
 Result = GeneratedFile | Omission | None
