@@ -104,7 +104,7 @@ def test_the_pid_of_the_guide_fails_for_wind_up_until_it_is_clamped(tmp_path):
     generate(tmp_path, "pid.toml")
     failed = run_tests(tmp_path, "tests")
     assert failed.returncode == ExitCode.VIOLATED
-    assert re.search(r"FAIL .*wind-up.* hip\..*\n.*\n +expected: .* keep growing", failed.stdout)
+    assert re.search(r"FAIL .*wind-up.* hip\..*\n.*\n +expected: +The torque", failed.stdout)
     (clamp,) = re.findall(r"`(self\.integral = max.*?)`", text_of(GUIDE))
     source = tmp_path / "my_pid.py"
     source.write_text(source.read_text().replace("decmesh.record", f"{clamp}; decmesh.record"))
