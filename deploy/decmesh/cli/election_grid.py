@@ -19,7 +19,7 @@ from decmesh.text.consensus_rows import (
     labelled,
     leg_rows,
     outcome_text,
-    percentile_text,
+    times_text,
 )
 from decmesh.text.leader_rows import INDENT, LEADERS
 from decmesh.text.overview import labelled_grid
@@ -69,7 +69,7 @@ def _total_rows(totals: ElectionTotals, *, verbose: bool) -> Rows:
     if consensus:
         yield from agreement_rows(consensus, by_majority=not totals.failed)
     if verbose and (latency := consensus.get("latency_ms")):
-        yield "", f"{percentile_text(latency)} ms"
+        yield "", times_text(latency, "")
     yield from labelled(LEADERS, totals.leader_lines)
 
 

@@ -18,7 +18,7 @@ from decmesh.text.consensus_rows import (
     coverage_text,
     leader_text,
     lower_bound_text,
-    percentile_text,
+    times_text,
 )
 from decmesh.text.overview import MODES, tick_rate_text
 from plant_server.spool.facts import PLUG_WAIT_S
@@ -118,7 +118,7 @@ def _simulated(run: ReportedRun, key: str) -> str:
     if elections is None or latency is None or not (values := latency.percentiles(key)):
         return NONE
     coverage = coverage_text(latency.elections_covered[key], elections.epochs)
-    return f"{percentile_text(values)} ms; {coverage}"
+    return f"{times_text(values, '')}; {coverage}"
 
 
 def _time_to_leader(run: ReportedRun) -> str:
