@@ -12,6 +12,7 @@ from decmesh.scenario.load import load
 from decmesh.stability.agreement import agreement
 from decmesh.stability.bus import bus_warnings, forecast_line
 from plant_server.bus.links import largest_frame_sizes
+from protocol.robot.events import DELAY_TICKS_MAX
 
 RULE = """
 from module_agent.firmware.election.max_consensus import MaxConsensus
@@ -77,6 +78,17 @@ def test_the_longest_full_frames_stay_within_the_forecast(settings):
     scenario = load("paper", ["bus.kind=uart", "run.duration_s=0.4", *settings])
     delay_ms = bus_summary(simulated(scenario)).delay_max_ms
     assert delay_ms <= bus_forecast(scenario).delay_max_ms < 1.03 * delay_ms
+
+
+@pytest.mark.slow
+def test_the_rounds_cover_a_bus_that_is_later_than_any_link_fault():
+    settings = ["bus.kind=can", "bus.bit_rate=500000", "bus.arbitration=slots"]
+    settings += ["election.protocol=quorum", "election.rounds=12", "run.duration_s=2"]
+    scenario = load("paper", settings)
+    late_ticks = min(link.late_ticks for link in bus_forecast(scenario).links)
+    assert late_ticks > DELAY_TICKS_MAX
+    assert agreement(scenario).rounds_needed >= 2 * (late_ticks + 1)
+    assert_within_forecast("paper", settings)
 
 
 def test_the_rounds_suffice_when_one_more_byte_misses_the_tick():
