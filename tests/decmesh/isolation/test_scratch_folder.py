@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 
 from decmesh.isolation import folder_mirror, forks
+from decmesh.isolation.folder_mirror import original_path
 from decmesh.isolation.scratch_folder import (
     PREFIX,
     call_in_scratch_folder,
-    original_path,
     shared_scratch_folder,
 )
 from protocol.process.line_process import START_FOLDER, LineProcess
