@@ -82,9 +82,7 @@ def parse_joint_measure(name: str) -> JointMeasure:
         raise ValueError(f"invalid window [{match[3]}]; write e.g. [5s..], [..500ms] or [9s..10s]")
     start_s, end_s = (seconds(each) if each.strip() else None for each in (start, end))
     if (start_s or 0.0) < 0.0 or (end_s is not None and end_s <= (start_s or 0.0)):
-        raise ValueError(
-            f"the window [{match[3]}] is empty or negative; write the earlier time first"
-        )
+        raise ValueError(f"the window [{match[3]}] is empty or negative; write e.g. [0s..2s]")
     return JointMeasure(match[1], match[2], start_s, end_s)
 
 

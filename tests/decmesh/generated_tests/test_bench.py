@@ -19,6 +19,18 @@ from protocol.process.exit_codes import ExitCode
 from tests.decmesh.generated_tests.projects import generate, run_tests, with_code
 
 PD = 'controller.hip = "design_laws:Pd"'
+KEPT = """
+from design_laws import Pd, clamp
+
+class Kept(Pd):
+    last_nm = None
+
+    def limited_nm(self, torque_nm, seen):
+        torque_nm = clamp(torque_nm, min(50, self.limit_nm))
+        last_nm = torque_nm if self.last_nm is None else self.last_nm
+        self.last_nm = last_nm + clamp(torque_nm - last_nm, 1.7)
+        return self.last_nm
+"""
 WEAK = """
 from design_laws import Pd
 
@@ -46,6 +58,27 @@ def test_only_upper_limits_without_a_window_on_torques_and_speeds_are_promises(t
     assert [str(each.requirement) for each in promises_of(robot.scenario)] == promises
 
 
+@pytest.mark.parametrize("text", ["90 >= x", "2 * x <= 180", "x - 90 <= 0", "-x >= -100 + 10"])
+def test_any_spelling_of_an_upper_limit_is_a_promise(tmp_path, text):
+    robot = robot_of(tmp_path, PD, f'require = ["{text.replace("x", "hip.torque_nm")}"]')
+    assert [str(each.requirement) for each in robot.promises] == ["hip.torque_nm <= 90"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("law", "code"), [("Kept", ExitCode.OK), ("Pd", ExitCode.VIOLATED)])
+def test_a_law_passes_only_if_it_keeps_its_tight_promises(tmp_path, law, code):
+    (tmp_path / "law.py").write_text(KEPT)
+    promises = (
+        ["hip.torque_nm <= 50", "hip.torque_step_nm <= 1.7"]
+        if law == "Kept"
+        else ["hip.torque_nm <= 150"]
+    )
+    robot_of(tmp_path, f'controller.hip = "law:{law}"', f"require = {json.dumps(promises)}")
+    assert f"They keep these promises: {', '.join(promises)}." in generate(tmp_path)["notes"]
+    result = run_tests(tmp_path, "tests" if law == "Kept" else "tests/bench-hip-peak.toml")
+    assert result.returncode == code, result.stdout
+
+
 @pytest.mark.parametrize(
     ("promise", "script", "expected"),
     [
@@ -55,8 +88,7 @@ def test_only_upper_limits_without_a_window_on_torques_and_speeds_are_promises(t
             ["hip.speed_deg_s[1s..8s]", "hip.speed_deg_s[12.655s..19.655s]"],
         ),
         ("hip.speed_deg_s <= 10", knocks, []),
-        ("hip.speed_deg_s <= 500", knocks, ["hip.speed_deg_s"]),
-        ("hip.torque_nm <= 20", far, []),
+        ("hip.torque_nm <= 20", far, ["hip.torque_nm"]),
         ("hip.torque_nm <= 20", wind_up, ["hip.torque_nm"]),
         ("hip.torque_step_nm <= 0.1", knocks, ["hip.torque_step_nm"]),
     ],

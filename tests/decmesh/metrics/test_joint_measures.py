@@ -56,7 +56,9 @@ def test_a_measure_equals_its_definition_in_any_window(quantity, monkeypatch):
     windows = [(0, 1000), (520, 560), *(sorted(random.sample(range(1001), 2)) for _ in range(8))]
     for first, end in windows:
         value = analysis().measure(f"knee.{quantity}[{first}ms..{end}ms]")
-        assert value == pytest.approx(by_definition(quantity, first, end)), (first, end)
+        assert value == pytest.approx(
+            by_definition(quantity, first, end), abs=5e-5 * ("_nm" in quantity) + 1e-9
+        ), (first, end)
     assert QUANTITIES.keys() == UNITS.keys()
 
 
@@ -135,7 +137,7 @@ def test_every_front_end_has_the_same_value(tmp_path):
         done = commands.decmesh(*command, str(file), "--out", str(out), "--junit", str(junit))
         assert done.returncode == 24
         assert expected.message.partition("violated")[2] in junit.read_text()
-    explained = commands.decmesh("explain", str(file), "--out", str(tmp_path / "explained"))
+    explained = commands.decmesh("explain", str(file), "--out", str(tmp_path / "explained.toml"))
     assert explained.returncode == 0
     assert name in explained.stdout
 

@@ -97,7 +97,7 @@ class Fixture:
 
     def _usable_nm(self) -> float:
         """Return the torque from which sizes derive. An ankle's law may respect its real heel."""
-        limit_nm, foot = self.board.servo.torque_limit_nm, self.board.foot
+        limit_nm, foot = self.robot.usable_nm(self.joint), self.board.foot
         if self.parent or foot is None:
             return limit_nm
         return min(limit_nm, 2 * self.robot.weight_n * min(foot.ahead_m, foot.behind_m))

@@ -6,18 +6,18 @@ hand-over may double the torque of a PD law. A law that overcompensates gravity 
 a step.
 """
 
-from math import ceil
+from math import ceil, inf
 
-from decmesh.generated_tests.bench.fixture import KNOCK_S, Fixture, wrapped
+from decmesh.generated_tests.bench.fixture import HALF_TURN_DEG, KNOCK_S, Fixture, wrapped
 from decmesh.generated_tests.bench.script import Script
 from decmesh.generated_tests.control.steps import rounded
-from decmesh.generated_tests.promises import SPEED, TORQUE, TORQUE_STEP, WHOLE_RUN
+from decmesh.generated_tests.promises import SPEED, TORQUE, TORQUE_STEP, WHOLE_RUN, promised
 from protocol.robot.hardware import GRAVITY_M_S2
 
 ERROR, TRAVEL, SWING, MEAN = "error_deg", "travel_deg", "torque_swing_nm", "mean_torque_nm"
 FOLLOWED_SHARE = 0.3
 WRAP_TICKS = 2**15
-JAMMED_ERROR_DEG, FAR_ERROR_DEG = 30.0, 65.0
+JAMMED_ERROR_DEG, FAR_ERROR_DEG, LARGEST_ERROR_DEG = 30.0, 65.0, 170.0
 CATCH_DEG = 12.0
 """A stop this far away catches a joint before it counts as fallen."""
 
@@ -258,6 +258,19 @@ def residue(f: Fixture) -> Script:
     return t
 
 
+def peak(f: Fixture) -> Script | None:
+    """Errors so large that only a limit in the law can keep a promised torque."""
+    if promised(f.robot.promises, f.joint, TORQUE) == inf:
+        return None
+    stimulus = "It is jammed, and gets the largest errors."
+    t = _jammed(f, "peak", stimulus, f.board.servo.torque_limit_nm)
+    t.explain("The references are the furthest that the board accepts.")
+    for sign in (1, -1):
+        t.turn(sign * min(LARGEST_ERROR_DEG, HALF_TURN_DEG - sign * f.reference_deg))
+        t.wait(8)
+    return t
+
+
 def load(f: Fixture) -> Script:
     """A correct law may be made for one mass, so stops catch the joint."""
     t = _script(f, "load", "It leans, gets a further load, and restarts.", f.lean_deg)
@@ -286,7 +299,6 @@ def _script(f: Fixture, name: str, stimulus: str, start_deg: float = 0.0) -> Scr
 def _jammed(f: Fixture, name: str, stimulus: str, limit_nm: float) -> Script:
     t = _script(f, name, stimulus)
     t.keys[f"board.{f.joint}.servo.torque_limit_nm"] = limit_nm
-    t.own_windows[TORQUE].append(WHOLE_RUN)
     t.do("motor", joint=f.joint, fault="jammed")
     t.wait(0.5)
     return t

@@ -16,7 +16,7 @@ from decmesh.generated_tests.bench.script import Script
 from decmesh.generated_tests.control.calibration import judged_by_built_in
 from decmesh.generated_tests.control.robot import Robot, custom_joints
 from decmesh.generated_tests.plan import GeneratedFile, Omission
-from decmesh.generated_tests.promises import kept_promises, promises_of
+from decmesh.generated_tests.promises import kept_promises
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.custom_repeat import call_again
 from decmesh.metrics.measures.joints import joint_reading
@@ -39,6 +39,7 @@ SCRIPTS: tuple[Callable[[Fixture], Script | None], ...] = (
     motion_relations.wind_up,
     motion_relations.saturation,
     motion_relations.residue,
+    motion_relations.peak,
     motion_relations.load,
 )
 
@@ -47,10 +48,9 @@ def bench_joints(robot: Robot) -> list[str]:
     """Return a joint for each kind of code and each promise, and then some with other variables."""
     custom, boards = custom_joints(robot.scenario), robot.boards
     code = {joint: repr((boards[joint].controller, boards[joint].step)) for joint in custom}
-    promised = (each.measure.joint for each in promises_of(robot.scenario))
     by_code = {code[joint]: joint for joint in custom}
     by_kind = {(code[joint], boards[joint].controls): joint for joint in reversed(custom)}
-    needed = {*by_code.values(), *(joint for joint in promised if joint in custom)}
+    needed = dict.fromkeys([*by_code.values(), *(each.joint for each in robot.promises)])
     chosen = [*dict.fromkeys([*needed, *by_kind.values(), *custom])][: max(JOINTS_MAX, len(needed))]
     return [joint for joint in custom if joint in chosen]
 
@@ -96,10 +96,8 @@ def checked_test(fixture: Fixture, place: int) -> GeneratedFile | Omission | Non
         fixture.robot,
         [parse_requirement(each.requirement) for each in script.limits],
     )
-    promises = [each for each in promises_of(robot.scenario) if each.measure.joint == fixture.joint]
-    names = {
-        name for each in (*relations, *(p.requirement for p in promises)) for name in each.measures
-    }
+    promises = [each for each in robot.promises if each.joint == fixture.joint]
+    names = {name for each in relations for name in each.measures}
     values, problem = judged_by_built_in(
         script.file(with_code=False)._replace(limits=()),
         robot.built_in,
@@ -113,6 +111,6 @@ def checked_test(fixture: Fixture, place: int) -> GeneratedFile | Omission | Non
     pairs = list(zip(script.limits, is_met, strict=True))
     kept = [limit for limit, met in pairs if met]
     return script.file(with_code=True)._replace(
-        limits=[*kept, *kept_promises(promises, values, script.own_windows)],
+        limits=[*kept, *kept_promises(promises, script.own_windows)],
         left_out=[*dict.fromkeys(limit.meaning for limit, met in pairs if not met)],
     )

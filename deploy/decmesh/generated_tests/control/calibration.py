@@ -23,7 +23,7 @@ from decmesh.generated_tests.control.limits import Motion, limits, motion_of
 from decmesh.generated_tests.control.robot import Robot
 from decmesh.generated_tests.control.steps import Step, Theme, timeline, whole_ticks_s
 from decmesh.generated_tests.plan import GeneratedFile, Omission, Settings, first_problem
-from decmesh.generated_tests.promises import promises_of
+from decmesh.generated_tests.promises import TORQUE_STEP, promised
 from decmesh.metrics.judging.allow_lists import WITHOUT_FOLLOW_UP
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.gates import verdict_gate
@@ -137,7 +137,7 @@ class Calibration:
         numbers, problem = judged_by_built_in(
             file._replace(settings=[Settings("", keys)]),
             self.robot.built_in,
-            lambda analysis: {"motion": motion_of(analysis, promises_of(self.robot.scenario))},
+            lambda analysis: {"motion": motion_of(analysis)},
             follows=follows,
         )
         return Trial(numbers and numbers["motion"], problem)
@@ -166,7 +166,9 @@ class Calibration:
     def _rate_limited(self, rate_per_s: float) -> Table:
         return {
             f"board.{joint}.actuator.torque_rate_nm_s": min(
-                rate_per_s * self.robot.gravity_nm(joint), each.actuator.torque_rate_nm_s or inf
+                rate_per_s * self.robot.gravity_nm(joint),
+                each.actuator.torque_rate_nm_s or inf,
+                promised(self.robot.promises, joint, TORQUE_STEP) / self.robot.scenario.run.tick_s,
             )
             for joint, each in self.robot.boards.items()
             if joint in self.robot.targets

@@ -16,12 +16,9 @@ from decmesh.generated_tests.plan import Limit
 from decmesh.generated_tests.promises import (
     TORQUE_STEP,
     WHOLE_RUN,
-    Promise,
     kept_promises,
-    promises_of,
 )
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.measures.joints import joint_reading
 from decmesh.metrics.posture.indices import controlled_variables
 from decmesh.metrics.posture.lost_posture import FAR_RAD
 from decmesh.scenario.joint_terms import JointMeasure
@@ -50,11 +47,9 @@ class Motion(NamedTuple):
     """At the end."""
     controlled_deg: dict[str, float]
     """Each joint's controlled variable at the end."""
-    promised: dict[str, float | None]
-    """The measures that the user's promises limit."""
 
 
-def motion_of(analysis: RunAnalysis, promises: Sequence[Promise]) -> Motion:
+def motion_of(analysis: RunAnalysis) -> Motion:
     """Measure a run."""
     run, indices = analysis.trajectory, analysis.indices
     joints = run.joints[: len(run.scenario.built_in)]
@@ -70,7 +65,6 @@ def motion_of(analysis: RunAnalysis, promises: Sequence[Promise]) -> Motion:
         {joint: indices[name].overshoot_deg or 0.0 for joint, name in variables.items()},
         np.degrees(analysis.samples.orientations_rad[-1, : len(joints)]).tolist(),
         {joint: ends_deg[name] for joint, name in variables.items()},
-        {name: joint_reading(run, name)[0] for name in (str(each.measure) for each in promises)},
     )
 
 
@@ -96,9 +90,9 @@ def limits(
             if abs(turn_deg) > max(followed_deg, RETURNED_DEG):
                 error = JointMeasure(joint, "error_deg", end_s - 0.5, end_s)
                 yield Limit(f"{error} <= {RETURNED_DEG:g}", f"{joint} returns from its move.")
-    promises = [each for each in promises_of(robot.scenario) if each.measure.joint in robot.targets]
+    promises = [each for each in robot.promises if each.joint in robot.targets]
     own_windows = {TORQUE_STEP: [WHOLE_RUN]} if theme.keeps_torque_steps else {}
-    yield from kept_promises(promises, motions[0].promised, own_windows)
+    yield from kept_promises(promises, own_windows)
 
 
 def _lean_limits(posture: Posture, leans_deg: Sequence[float]) -> Iterator[Limit]:

@@ -8,6 +8,7 @@ from math import degrees, inf, radians, sqrt
 from typing import NamedTuple
 
 from decmesh.generated_tests.plan import BASE, GeneratedFile, Settings
+from decmesh.generated_tests.promises import TORQUE, TORQUE_STEP, Promise, promised, promises_of
 from decmesh.generated_tests.subject import cleared, spread
 from decmesh.metrics.judging.allow_lists import OF_BOOT_CLOCKS
 from decmesh.scenario.chain.timing import written_out
@@ -80,6 +81,12 @@ class Robot:
         return spread(custom_joints(self.scenario), TARGETS_MAX)
 
     @cached_property
+    def promises(self) -> list[Promise]:
+        """The promises on the joints with custom code."""
+        custom = custom_joints(self.scenario)
+        return [each for each in promises_of(self.scenario) if each.joint in custom]
+
+    @cached_property
     def waist(self) -> str:
         """The joint of the heaviest segment; among equals, the highest."""
         return max(reversed(self.boards), key=lambda joint: self.boards[joint].link.mass_kg)
@@ -129,18 +136,32 @@ class Robot:
 
     @cached_property
     def built_in(self) -> WrittenScenario:
-        """The same robot with the built-in control law on every board."""
+        """The same robot with the built-in control law on every board, within the promises."""
         tree = written_out(deepcopy(self.written.tree))
         for table in (tree, *tree["board"]):
             for key in CODE_KEYS:
                 table.pop(key, None)
             table.get("clock", {}).pop("counts_from_boot", None)
+        for table in tree["board"]:
+            self._keep_promises(table)
         if self.scenario.has_step_boards:  # They have their own frames and their own rules.
             tree = {key: value for key, value in tree.items() if key not in ("bus", "failsafe")}
         if self.scenario.election.rule:
             own = "protocol", "rule", "params"
             tree["election"] = {k: value for k, value in tree["election"].items() if k not in own}
         return self.written._replace(tree=tree)
+
+    def usable_nm(self, joint: str) -> float:
+        """Return the torque limit of a joint, or its lower promise."""
+        return min(self.boards[joint].servo.torque_limit_nm, promised(self.promises, joint, TORQUE))
+
+    def _keep_promises(self, board: Table) -> None:
+        joint = board["joint"]
+        if promised(self.promises, joint, TORQUE) < inf:
+            board["servo"] = board.get("servo", {}) | {"torque_limit_nm": self.usable_nm(joint)}
+        rate_nm_s = promised(self.promises, joint, TORQUE_STEP) / self.scenario.run.tick_s
+        if rate_nm_s < (self.boards[joint].actuator.torque_rate_nm_s or inf):
+            board["actuator"] = board.get("actuator", {}) | {"torque_rate_nm_s": rate_nm_s}
 
     def parent(self, joint: str) -> str | None:
         """Return the joint below; None on the ground."""

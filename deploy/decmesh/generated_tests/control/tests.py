@@ -68,6 +68,7 @@ def _standing(robot: Robot) -> Standing | Omission:
     calibration = Calibration(robot)
     if isinstance(postures := upright_postures(calibration), str):
         fix = "they calibrate the tests, so correct their gains, e.g. with decmesh tune"
+        fix += ", or raise your promises, which they keep too" if robot.promises else ""
         return Omission(ALL_TESTS, f"the built-in boards fail on this robot ({postures}); {fix}")
     upright, resting = postures
     calibration = calibration.with_variants(motion_themes.rising(robot, upright))
@@ -114,6 +115,9 @@ def _notes(standing: Standing) -> Iterator[str]:
     if election.enabled and election.rule:
         instead = "use max-consensus" if robot.has_elections else "have no elections"
         yield f"They {instead}, so that your rule cannot fail them."
+    if robot.promises:
+        texts = ", ".join(str(each.requirement) for each in robot.promises)
+        yield f"They keep these promises: {texts}."
     custom = custom_joints(scenario)
     for kind, tested in (("control", robot.targets), ("bench", bench_joints(robot))):
         if others := [joint for joint in custom if joint not in tested]:

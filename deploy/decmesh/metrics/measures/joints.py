@@ -22,6 +22,8 @@ from decmesh.tabular.columns import Flags, Floats, Integers, blocks
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import DRIVING
 
+TORQUE_DECIMALS = 4
+"""A peak torque is rounded, so that a law's own limit in single precision meets that same limit."""
 Series = Callable[[Trajectory, int, slice], tuple[Floats, Flags | None]]
 """A board's values in some rows, and the rows that count unless all do."""
 
@@ -130,7 +132,9 @@ def joint_reading(run: Trajectory, name: str) -> tuple[float | None, str]:
         return None, found
     match QUANTITIES[measure.quantity].statistic:
         case "peak":
-            return found.peak[0], f" at {_time(run, found.peak[1])}"
+            value, tick = found.peak
+            is_torque = UNITS[measure.quantity] == "N m"
+            return round(value, TORQUE_DECIMALS) if is_torque else value, f" at {_time(run, tick)}"
         case "range":
             first, last = sorted((found.lowest[1], found.highest[1]))
             times = f" between {_time(run, first)} and {_time(run, last)}"
