@@ -13,7 +13,7 @@ from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.wire.enrolment import EnrolmentVerdict
-from tests.commands import decmesh
+from tests.commands import ONLY_TICKS, decmesh
 from tests.decmesh.reference_runs import run_twin
 from tests.module_agent.custom_parts import SERVO
 from tests.recorded import read_run
@@ -37,9 +37,8 @@ def test_report_and_export_do_not_need_the_controller_file(tmp_path: Path) -> No
     """Reading a recording runs no user code, so the controller's file need not exist."""
     file = scenario_with_servo(tmp_path, "return 1.0")
     folder = tmp_path / "run"
-    result = decmesh(
-        "run", file, "--set", SHORT, "--set", UPRIGHT, "--twin", "--json", "--out", str(folder)
-    )
+    options = "--set", SHORT, "--set", UPRIGHT, "--twin", *ONLY_TICKS
+    result = decmesh("run", file, *options, "--json", "--out", str(folder))
     assert result.returncode == ExitCode.OK, result.stderr
     (tmp_path / "my_servo.py").unlink()
     for argv in (["report"], ["export", "--to", "npz"]):
@@ -247,7 +246,9 @@ def test_controller_that_tampers_with_its_process_does_not_affect_the_run(
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[2]))
     file = scenario_with_servo(tmp_path, MISBEHAVES)
-    result = decmesh("run", file, *mode, "--set", "run.duration_s=0.05", "--out", "run")
+    result = decmesh(
+        "run", file, *mode, *ONLY_TICKS, "--set", "run.duration_s=0.05", "--out", "run"
+    )
     assert result.returncode == ExitCode.OK, result.stderr
     assert sorted(path.name for path in (tmp_path / "run").iterdir()) == [
         ".decmesh-files",
