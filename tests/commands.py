@@ -33,6 +33,8 @@ PRELOADED = (
 TIMEOUT_S = 120.0
 ONLY_TICKS = "--no-follow-up", "--allow=late-fault"
 """For a short run in a test that is not about its verdict: only its own ticks can fail it."""
+ANY_SOLE = *ONLY_TICKS, "--allow=sole-exceeded"
+"""For such a run in which a joint is limp or has a stub, so that the foot takes a large load."""
 _exit_codes: list[object] = []
 """In a fork, the code with which its command has exited."""
 

@@ -13,7 +13,7 @@ from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.wire.enrolment import EnrolmentVerdict
-from tests.commands import ONLY_TICKS, decmesh
+from tests.commands import ANY_SOLE, ONLY_TICKS, decmesh
 from tests.decmesh.reference_runs import run_twin
 from tests.module_agent.custom_parts import SERVO
 from tests.recorded import read_run
@@ -37,7 +37,7 @@ def test_report_and_export_do_not_need_the_controller_file(tmp_path: Path) -> No
     """Reading a recording runs no user code, so the controller's file need not exist."""
     file = scenario_with_servo(tmp_path, "return 1.0")
     folder = tmp_path / "run"
-    options = "--set", SHORT, "--set", UPRIGHT, "--twin", *ONLY_TICKS
+    options = "--set", SHORT, "--set", UPRIGHT, "--twin", *ANY_SOLE
     result = decmesh("run", file, *options, "--json", "--out", str(folder))
     assert result.returncode == ExitCode.OK, result.stderr
     (tmp_path / "my_servo.py").unlink()

@@ -17,7 +17,7 @@ from module_agent.firmware.config import board_file
 from protocol.process.exit_codes import ExitCode
 from protocol.wire import enrolment, frames
 from protocol.wire.board_file import encode_board_file
-from tests.commands import decmesh
+from tests.commands import ANY_SOLE, decmesh
 from tests.docs.documents import ROOT
 from tests.system.external_boards import replayed, run
 from tests.system.rig import TIMEOUT_S, eventually, output_of, status_of, twin_digest
@@ -80,7 +80,8 @@ def test_it_stops_driving_while_its_imu_fails(fault, tmp_path):
     keys = f'joint="hip", sensor="imu", fault="{fault}", duration_s=0.05'
     event = f'event=[{{at_s=0.02, do="sensor", {keys}}}]'
     settings = f"board.hip.command={json.dumps(PROGRAM)}", "run.duration_s=0.1", event
-    result = decmesh("run", "paper", "--out", tmp_path / "run", *(f"--set={s}" for s in settings))
+    options = (f"--set={setting}" for setting in settings)
+    result = decmesh("run", "paper", "--out", tmp_path / "run", *ANY_SOLE, *options)
     assert result.returncode == ExitCode.OK, result.stderr
     torques_nm = load_run(tmp_path / "run").ticks.torques_nm[:, 2]
     assert torques_nm[:30].all()
