@@ -24,7 +24,6 @@ FOUND_BY = {
     ("knee_impedance", "nan_passes_plausibility"): "bench-knee-faults",
     ("knee_impedance", "tick_in_16_bits"): "bench-knee-late",
     ("shoulder_cascade", "ignores_hold"): "bench-shoulder-elections",
-    ("shoulder_cascade", "speed_limit_one_sided"): "bench-shoulder-far",
     # They were not adapted to the others.
     ("ankle_pid", "integral_lost_at_handover"): "bench-ankle-elections",
     ("chain_sliding", "adaptation_sign"): "control-balance",
