@@ -38,7 +38,9 @@ EARLIER_RULES = "follows earlier fail-operational rules", "or set failsafe.mode=
 def run(folder, *settings, options=()):
     words = [MODE, "run.duration_s=0.35", f"event=[{CUT}]", *settings]
     arguments = [word for setting in words for word in ("--set", setting)]
-    result = commands.decmesh("run", "paper", "--out", folder, *options, *arguments)
+    result = commands.decmesh(
+        "run", "paper", "--out", folder, *commands.ONLY_TICKS, *options, *arguments
+    )
     assert result.returncode == ExitCode.OK, result.stderr
     return " ".join((result.stdout + result.stderr).split())
 

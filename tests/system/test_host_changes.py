@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from tests.commands import decmesh
+from tests.commands import ANY_SOLE, decmesh
 from tests.system.rig import TIMEOUT_S
 
 LOGOUT = """
@@ -47,7 +47,8 @@ def test_a_replug_survives_the_removal_of_the_runtime_folder(tmp_path):
     replug = 'event=[{at_s=0.02, do="unplug", joint="hip", duration_s=0.01}]'
     options = "--duration=0.06", "--set=controller.knee=law:Law", f"--set={replug}", unusual_port()
     environment = os.environ | {"XDG_RUNTIME_DIR": str(runtime)}
-    done = decmesh("run", "paper", "--no-mcap", "--json", *options, cwd=tmp_path, env=environment)
+    command = "run", "paper", "--no-mcap", "--json", *ANY_SOLE, *options
+    done = decmesh(*command, cwd=tmp_path, env=environment)
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout)["plugs"][0]["first_torque_s"] is not None
     assert not list(tmp_path.rglob("*.secret"))

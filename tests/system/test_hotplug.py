@@ -29,7 +29,7 @@ from protocol.robot.events import (
 from protocol.robot.states import State
 from protocol.wire.control_requests import RESUME, PaceOrder
 from protocol.wire.wiring import rig_of
-from tests.commands import decmesh
+from tests.commands import ANY_SOLE, decmesh
 from tests.decmesh.emulation import needs_linux
 from tests.recorded import read_run
 from tests.system.rig import (
@@ -69,7 +69,7 @@ SHORT = {
 def test_scheduled_deaths_of_real_processes_equal_the_twin(tmp_path: Path, scenario: str) -> None:
     """The process is actually killed and restarted, in the same ticks as in-process."""
     options = [word for setting in SHORT[scenario] for word in ("--set", setting)]
-    result = decmesh("run", scenario, *options, "--out", str(tmp_path / "run"))
+    result = decmesh("run", scenario, *ANY_SOLE, *options, "--out", str(tmp_path / "run"))
     assert result.returncode == ExitCode.OK, result.stderr
     run = read_run(tmp_path / "run")
     assert run is not None
@@ -244,7 +244,7 @@ def test_processes_equal_the_twin_on_hardware_that_fails(tmp_path: Path) -> None
     late = "board.1.clock.overrun_at_s=[0.1, 0.101, 0.102]"
     settings = (events, late, "run.duration_s=0.6", "unattended.how=braked", "run.seed=7")
     options = [word for setting in settings for word in ("--set", setting)]
-    result = decmesh("run", "hardware", *options, "--out", str(tmp_path / "run"))
+    result = decmesh("run", "hardware", *ANY_SOLE, *options, "--out", str(tmp_path / "run"))
     assert result.returncode == ExitCode.OK, result.stderr
     run = read_run(tmp_path / "run")
     assert run is not None
