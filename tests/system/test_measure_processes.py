@@ -16,6 +16,7 @@ import pytest
 
 from decmesh.launch.processes import RunFailedError
 from decmesh.studies.consensus.case import ConsensusCase
+from decmesh.studies.consensus.graph_files.arc_file import GraphFileOptions
 from decmesh.studies.consensus.network import EpochBatch
 from decmesh.studies.consensus.network import run_batch as play_in_twin
 from decmesh.studies.consensus.processes import boards_max, run_processes
@@ -33,7 +34,13 @@ ELECTOR = "module_agent.process.elector_runtime"
 
 def case(graph: str, boards: int, loss: float, *, rounds: int | None = None) -> ConsensusCase:
     (single,) = grid(
-        graphs=[graph], boards=[boards], losses=[loss], rounds=rounds, epochs=EPOCHS, seed=11
+        graphs=[graph],
+        boards=[boards],
+        losses=[loss],
+        rounds=rounds,
+        epochs=EPOCHS,
+        seed=11,
+        files=GraphFileOptions(edges="directed"),
     )
     return single
 
