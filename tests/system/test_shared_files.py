@@ -205,6 +205,8 @@ def test_a_killed_strict_run_keeps_its_options(project, mode):
         "strict": True,
         "allow": ["chatter"],
         "pending": True,
+        "follows": True,
+        "is_gate": True,
     }
     assert not has_judged_spool(project / "out")
     assert "without --strict" not in decmesh("recover out").stderr
