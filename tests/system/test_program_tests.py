@@ -96,13 +96,13 @@ def test_a_missing_program_is_rejected_before_anything_runs(tmp_path):
 def test_a_plant_records_which_board_the_user_started(rig, tmp_path, starts_program):  # noqa: F811
     command = json.dumps(["{python}", "-m", "deploy.boards.smallest_board", "{board}"])
     options = "--duration", "0.2", "--set", f"board.hip.command={command}", "--out", "run"
-    plant = start_plant(rig, *options)
+    plant = start_plant(rig, *options, "--allow=sole-exceeded")  # The program is only a spring.
     eventually((tmp_path / "run" / "hip.board.json").exists)
     for joint in ("ankle", "knee"):
         rig.start("decmesh", "board", joint)
     program = "deploy.boards.smallest_board", str(tmp_path / "run" / "hip.board.json")
     rig.start(*program) if starts_program else rig.start("decmesh", "board", "hip")
-    assert plant.wait(TIMEOUT_S) == ExitCode.OK
+    assert plant.wait(TIMEOUT_S) == (ExitCode.OK if starts_program else ExitCode.INCONCLUSIVE)
     assert shlex.join([sys.executable, "-m", *program]) in output_of(plant)
     result = api.load(tmp_path / "run")
     assert result.ticks.substituted == (() if starts_program else ("hip",))

@@ -9,7 +9,7 @@ from decmesh.launch.control_client import ControlClient, LiveError, find_rig
 from decmesh.launch.rigs import claim_ports
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import LinkRepair
-from tests.commands import decmesh
+from tests.commands import ANY_SOLE, decmesh
 from tests.recorded import read_run
 from tests.system.rig import SLOWLY, TIMEOUT_S, Launched, eventually, output_of, twin_digest
 
@@ -35,7 +35,7 @@ def test_unplug_and_plug_in_a_paused_run_replace_the_board(tmp_path):
 def test_a_timed_unplug_moves_as_in_the_twin(tmp_path):
     settings = "run.duration_s=0.3", UNPLUG
     options = [word for setting in settings for word in ("--set", setting)]
-    result = decmesh("run", "hotplug", *options, "--out", str(tmp_path / "run"))
+    result = decmesh("run", "hotplug", *ANY_SOLE, *options, "--out", str(tmp_path / "run"))
     assert result.returncode == ExitCode.OK, result.stderr
     run = read_run(tmp_path / "run")
     assert run is not None

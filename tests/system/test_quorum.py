@@ -137,11 +137,14 @@ def test_unsafe_or_useless_settings_are_rejected_by_name(scenario, setting, fact
         load(scenario, [QUORUM, setting])
 
 
-def test_check_asks_for_two_crossings_of_slow_links_and_its_fix_works():
-    slow = [QUORUM, "link=[{link='all', delay_ms=2.0}]"]
+def test_check_asks_for_a_round_trip_to_a_majority_and_its_fix_works():
+    slow = [QUORUM, "election.rounds=4", "link=[{link='all', delay_ms=2.0}]"]
     forecast = agreement(load("paper", slow))
-    assert (forecast.rounds_needed, forecast.fix) == (12, ("election.rounds=12",))
+    assert (forecast.rounds_needed, forecast.fix) == (6, ("election.rounds=6",))
     assert agreement(load("paper", [*slow, *forecast.fix])).no_winner == 0.0
+    for rounds in (5, 6):
+        result = run(link=[{"link": "all", "delay_ms": 2.0}], election__rounds=rounds)
+        assert (result.epochs.enabled_boards == 1).all() == (rounds == 6)
 
 
 @pytest.mark.sampling

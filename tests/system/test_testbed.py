@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.commands import decmesh
+from tests.commands import ONLY_TICKS, decmesh
 from tests.decmesh.emulation import needs_emulator
 
 pytestmark = [needs_emulator, pytest.mark.slow, pytest.mark.processes]
@@ -19,7 +19,7 @@ EARLY = (
 
 def test_processes_replay_and_in_process_run_agree_bit_for_bit(tmp_path):
     settings = [word for setting in EARLY for word in ("--set", setting)]
-    result = decmesh("run", "testbed", *settings, "--out", "run", cwd=tmp_path)
+    result = decmesh("run", "testbed", *ONLY_TICKS, *settings, "--out", "run", cwd=tmp_path)
     assert result.returncode == 0, result.stderr
     summary = json.loads((tmp_path / "run" / "summary.json").read_text())
     assert (summary["mode"], summary["ending"]) == ("processes", "complete")
