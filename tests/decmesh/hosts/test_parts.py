@@ -102,7 +102,7 @@ def test_an_external_board_is_rejected() -> None:
     ("content", "message"),
     [
         (b"", "invalid JSON in line 1, column 1"),
-        (b"[2, null, null]", "invalid board configuration"),
+        (b"[2, null, null]", "invalid board configuration: .*; run decmesh deploy again"),
         (b"\xff", "invalid board configuration"),
     ],
 )
