@@ -83,6 +83,12 @@ def test_a_rejection_has_a_verdict_and_the_values_of_both_sides(
     assert registry.decide(request(KNEE, links_up=BELOW)) == accepted(1)
 
 
+def test_another_digest_can_also_mean_another_release():
+    """Two releases with different defaults resolve the same file to different scenarios."""
+    reply = enrolment().decide(request(KNEE, links_up=BELOW)._replace(scenario_digest=OTHER))
+    assert reply.reason.endswith("give both the same file, settings and release of decmesh")
+
+
 def test_the_first_mismatch_determines_the_verdict() -> None:
     """Another version may define the fields differently, and another rig has other joints."""
     wrong: dict[str, Any] = {}
