@@ -98,6 +98,8 @@ def test_the_file_settles_the_question(text: str, expected_s: list[float]) -> No
         ("time_s,rtt\n0,410\n1,900", "trace_unit"),
         ("# latency in microseconds\ntime_s,latency\n0,60\n1,61", "'microseconds'.*trace_unit"),
         ("RTT (us)\ntime_s,rtt\n0,60\n1,61", "'us'.*trace_unit"),
+        ("# delays in microseconds\ntime_s,delay\n0,60\n1,61", "'microseconds'.*trace_unit"),
+        ("RTTs (us)\ntime_s,rtt\n0,60\n1,61", "'us'.*trace_unit"),
         ("time,rtt_ms\n0,1\n20,1", "time_ms"),
         ("time,rtt_ms\n12:03,1\n12:04,1", "hh:mm:ss"),
         ("time_s,rtt_ms\n0,0.1\n1,0.0\n2,0.2", "column loss"),
@@ -108,7 +110,7 @@ def test_the_file_settles_the_question(text: str, expected_s: list[float]) -> No
         (table("time_s,rtt_ms", lambda i: f"{i / 80:.2f},1"), "rounding.*seq"),
         (table("time_s,rtt_ms", lambda i: f"{slowing(i):.2f},1"), "from 0.7 s.*seq"),
     ],
-    ids=range(13),
+    ids=range(15),
 )
 def test_an_ambiguous_file_is_rejected(text: str, fix: str, tmp_path: Path) -> None:
     (path := tmp_path / "log.csv").write_text(text, encoding="utf-8")

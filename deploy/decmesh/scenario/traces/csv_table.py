@@ -45,7 +45,7 @@ _PROBABILITY = re.compile("^loss$|prob|fraction|ratio")
 _MINUTES = re.compile(r"(\d{1,6}):([0-5]\d)([.,]\d+)?")
 _PERCENT = re.compile("%|percent|pct", re.IGNORECASE)
 _OTHER_UNIT = re.compile(
-    r"(?:delay|latency|latencies|rtt|trips?|units?)\W+(?:(?:are|is|in)\W+)*"
+    r"(?:delays?|latency|latencies|rtts?|trips?|units?)\W+(?:(?:are|is|in)\W+)*"
     r"((?:micro|nano)?sec(?:onds?)?|[un\u00b5\u03bc]s(?:ec)?|s)\b",
     re.IGNORECASE,
 )
