@@ -45,7 +45,7 @@ def claim_result(claim: ClaimResult) -> str:
     if claim.undecided:
         text += f", but {claim.undecided}"
     elif claim.status == "unconfirmed" and claim.runs >= claim.runs_to_confirm:
-        text += ", but the robot later falls without added faults"
+        text += ", but the robot later fails without added faults"
     elif claim.status == "unconfirmed":
         text = f"{opening} {needed}"
     else:
