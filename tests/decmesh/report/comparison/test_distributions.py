@@ -104,6 +104,12 @@ def test_the_table_has_the_wall_clock_latency_of_the_runs_that_have_one():
     assert "wall_latency_p50_ms" not in dict(measure_rows([twin, twin]))
 
 
+def test_an_infinite_wall_clock_latency_counts_the_timed_elections():
+    cut = RunAnalysis(recording(run("paper", SHORT, CUT)))
+    rows = dict(measure_rows([cut, cut]))
+    assert rows["wall_latency_max_ms"][0] == "infinite (3 of 5 timed)"
+
+
 def test_the_lean_of_a_body_with_hanging_arms_is_not_shown():
     paper, arms = (RunAnalysis(run(name, SHORT)) for name in ("paper", "two-arms"))
     assert "lean_deg" in dict(measure_rows([paper, paper]))
