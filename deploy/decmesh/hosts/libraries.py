@@ -1,7 +1,7 @@
 """Write the requirements of a host, valid for every supported Python version.
 
 A library is pinned to the version installed here. The pin is unconditional if that wheel installs
-on every supported Python. Otherwise it applies to this Python version only, and pip chooses a
+on every supported Python. Otherwise it applies only where it is known to install, and pip chooses a
 compatible release elsewhere: numpy, for example, has no release that spans all versions for long.
 """
 
@@ -16,6 +16,8 @@ OLDEST_MINOR = 11
 """The oldest supported Python is 3.11."""
 _REQUIREMENT = re.compile(r"(?P<library>[A-Za-z0-9._-]+)\s*(?:\[[^]]*\])?\s*(?P<range>[^;]*)")
 _UNIVERSAL_TAG = re.compile(r"Tag: (?:py3-none|cp3(?P<minor>\d+)-abi3)-")
+_PATCH_BOUND = re.compile(r"(>=|!=)\s*3\.(\d+)\.(\d+)")
+_OPPOSITE = {"==": "!=", "!=": "==", ">=": "<"}
 
 
 def pinned(*names: str, extras: Sequence[str] = ()) -> tuple[str, ...]:
@@ -32,7 +34,6 @@ def pinned(*names: str, extras: Sequence[str] = ()) -> tuple[str, ...]:
     optional = dict(_parse_requirements(REQUIREMENTS[extra] for extra in extras))
     direct = {*map(_normalised_name, (*names, *optional)), *(ranges if "decmesh" in names else ())}
     ranges |= {_normalised_name(name): versions for name, versions in optional.items()}
-    python_version = '"{}.{}"'.format(*sys.version_info)
     installed = _closure((*names, *optional))
     lines = [
         name + versions
@@ -43,12 +44,12 @@ def pinned(*names: str, extras: Sequence[str] = ()) -> tuple[str, ...]:
         pin = f"{library.name}=={library.version}"
         if key == "decmesh":
             continue
-        if _installs_everywhere(library):
-            lines.append(pin)
-            continue
-        lines.append(f"{pin}; python_version == {python_version}")
-        if key in direct:
-            lines.append(f"{library.name}{ranges.get(key, '')}; python_version != {python_version}")
+        conditions = _conditions(library)
+        here = " and ".join(f'{name} {sign} "{value}"' for name, sign, value in conditions)
+        lines.append(f"{pin}; {here}" if conditions else pin)
+        if conditions and key in direct:
+            elsewhere = (f'{name} {_OPPOSITE[sign]} "{value}"' for name, sign, value in conditions)
+            lines.append(f"{library.name}{ranges.get(key, '')}; {' or '.join(elsewhere)}")
     return tuple(sorted(lines))
 
 
@@ -82,12 +83,25 @@ def _parse_requirements(requirements: Iterable[str]) -> list[tuple[str, str]]:
     return [(need["library"], need["range"].strip(" ()")) for need in needs if need]
 
 
-def _installs_everywhere(library: metadata.Distribution) -> bool:
-    """Return whether the wheel is pure Python or abi3, and accepts every supported Python."""
+def _conditions(library: metadata.Distribution) -> list[tuple[str, str, str]]:
+    """Return the environment markers that a pin needs, as variable, operator and value."""
+    pythons = "".join(library.metadata.get_all("Requires-Python") or ())
+    # A host with this minor version can still be too old: Debian 12 stays at 3.11.2.
+    conditions = [
+        ("python_full_version", sign, f"3.{minor}.{patch}")
+        for sign, minor, patch in _PATCH_BOUND.findall(pythons)
+        if int(minor) >= OLDEST_MINOR
+    ]
+    if not _spans_minor_versions(library, pythons):
+        conditions.append(("python_version", "==", "{}.{}".format(*sys.version_info)))
+    return conditions
+
+
+def _spans_minor_versions(library: metadata.Distribution, pythons: str) -> bool:
+    """Return whether the wheel is pure Python or abi3, and accepts each supported minor version."""
     tag = _UNIVERSAL_TAG.search(library.read_text("WHEEL") or "")
     if tag is None:
         return False
-    pythons = "".join(library.metadata.get_all("Requires-Python") or ())
     oldest = [tag["minor"] or "0", *re.findall(r"(?:>|~)=?\s*3\.(\d+)", pythons)]
     return max(map(int, oldest)) <= OLDEST_MINOR and not re.search(r"(<=?|==)\s*3\.", pythons)
 

@@ -2,9 +2,12 @@
 
 import re
 from datetime import UTC, datetime
+from importlib import metadata
 from pathlib import Path
 
 import pytest
+from packaging.requirements import Requirement
+from packaging.specifiers import SpecifierSet
 
 from decmesh.failure import FailedError
 from decmesh.hosts import folders
@@ -158,6 +161,38 @@ def test_a_wheel_for_one_python_version_is_pinned_only_for_that_version():
     pin, elsewhere = pinned("numpy")
     assert re.fullmatch(r'numpy==[\d.]+; python_version == "3\.\d+"', pin)
     assert re.fullmatch(r'numpy>=[\d.]+; python_version != "3\.\d+"', elsewhere)
+
+
+def applying(lines, python):
+    environment = {"python_full_version": python, "python_version": python.rpartition(".")[0]}
+    needs = map(Requirement, lines)
+    return [need for need in needs if not need.marker or need.marker.evaluate(environment)]
+
+
+@pytest.mark.parametrize("python", ["3.11.0", "3.11.2", "3.11.9", "3.12.3", "3.14.1", "3.15.0"])
+def test_a_host_gets_no_pin_that_rejects_its_python(python):
+    needs = applying(pinned("decmesh"), python)
+    assert {"beautifulsoup4", "networkx", "numpy"} <= {need.name for need in needs}
+    for need in needs:
+        if str(need.specifier).startswith("=="):
+            accepted = metadata.metadata(need.name).get("Requires-Python", "")
+            assert python in SpecifierSet(accepted), need
+
+
+@pytest.mark.parametrize(
+    ("python", "line"),
+    [("3.11.2", "filter"), ("3.11.5", "filter==1"), ("3.14.1", "filter"), ("3.14.2", "filter==1")],
+)
+def test_a_pin_follows_the_patch_releases_of_python(python, line, tmp_path, monkeypatch):
+    record = tmp_path / "filter-1.dist-info"
+    record.mkdir()
+    (record / "WHEEL").write_text("Tag: py3-none-any\n")
+    (record / "METADATA").write_text(
+        "Name: filter\nVersion: 1\nRequires-Python: >=3.11.5, !=3.14.1, !=3.9.1\n"
+    )
+    monkeypatch.syspath_prepend(tmp_path)
+    (need,) = applying(pinned("filter"), python)
+    assert f"{need.name}{need.specifier}" == line
 
 
 def test_libraries_are_pinned_with_their_dependencies() -> None:
