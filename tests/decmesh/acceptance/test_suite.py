@@ -131,6 +131,18 @@ def test_a_trace_is_a_fault_if_it_affects_frames(tmp_path: Path, loss: int, text
     assert text in test(file, out=tmp_path / "out", workers=1).checks[0].message
 
 
+@pytest.mark.filterwarnings("ignore:trace of link")
+@pytest.mark.parametrize(
+    ("other", "text"), [("", "with 1 fault"), ('{link = "knee-hip", loss = 0.1}', "with 2 faults")]
+)
+def test_the_first_sample_of_a_trace_is_no_further_fault(
+    tmp_path: Path, other: str, text: str
+) -> None:
+    file, trace = tmp_path / "robot.toml", "[[0, 0.002, 0], [0.1, 0.001, 0]]"
+    file.write_text(f'{SHORT}link = [{{link = "ankle-knee", trace = {trace}}}, {other}]')
+    assert text in test(file, out=tmp_path / "out", workers=1).checks[0].message
+
+
 @pytest.mark.usefixtures("_forked_workers")
 def test_two_legs_get_the_rounds_that_the_slower_leg_needs(tmp_path: Path) -> None:
     pytest.importorskip("mujoco")
