@@ -111,3 +111,10 @@ def test_a_chain_passes_with_loss_an_outage_and_the_module_of_the_guide(modules,
 def test_the_chain_prints_the_documented_output(tmp_path):
     (example,) = (block for block in blocks(GUIDE) if "$ decmesh run chain" in block.text)
     check_session(example, tmp_path)
+
+
+def test_two_legs_print_the_documented_output(tmp_path):
+    pytest.importorskip("mujoco")
+    (example,) = (block for block in blocks(GUIDE) if "$ decmesh new --legs 2" in block.text)
+    steps = session(example)
+    check(steps, run_blocks(steps, tmp_path))
