@@ -71,7 +71,14 @@ def test_a_mistake_fails(with_law, law):
 @pytest.mark.parametrize("law", corpus.CORRECT)
 @pytest.mark.parametrize("body", BODIES)
 def test_a_correct_law_passes(with_law, body, law):
-    assert_all_pass(with_law(body, law))
+    folder = with_law(body, law)
+    if (body, law) != ("imported", "design_laws:SoftLimits"):
+        assert_all_pass(folder)
+        return
+    # This body states stops at 86°, so a law that refuses more than 15° is wrong for it.
+    lines = run_tests(folder, "tests").stdout.splitlines()
+    failed = {line.split()[1] for line in lines if line.startswith(("FAIL ", "INCONCLUSIVE "))}
+    assert failed == {"tests/control-range-backward.toml"}
 
 
 @pytest.mark.slow
