@@ -237,7 +237,8 @@ def test_clock_skew_changes_the_loop_period(tmp_path: Path) -> None:
     """Both loops keep the nominal period on their own clocks, which run 2 % apart."""
     folder = tmp_path / "run"
     skews = ["board.0.clock.skew_ppm=10000", "board.2.clock.skew_ppm=-10000"]
-    settings = [*SLOW, "run.duration_s=3", *skews]
+    # The immovable body never reaches its references.
+    settings = [*SLOW, "run.duration_s=3", 'allow=["off-reference"]', *skews]
     result = decmesh("run", "paper", *options(*settings), "--out", str(folder))
     assert result.returncode == ExitCode.OK, result.stderr
     spool = read_spool_of(folder)

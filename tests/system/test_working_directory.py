@@ -57,7 +57,9 @@ def test_a_run_imports_only_the_controller_and_its_imports(folder):
     (folder / "gains.py").write_text("TORQUE_NM = 0.0\n")
     controller = "board.hip.controller=servo:Servo"
     process = decmesh("run", "paper", "--duration", "0.05", "--set", controller, cwd=folder)
-    assert process.returncode == ExitCode.OK, process.stderr
+    # The follow-up imports the controller too, and finds that a hip without torque gives way.
+    assert process.returncode == ExitCode.VIOLATED, process.stderr
+    assert "after the end of the run" in process.stdout
 
 
 def test_a_worker_imports_nothing_and_keeps_its_environment(folder):

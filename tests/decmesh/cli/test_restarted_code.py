@@ -138,6 +138,7 @@ PLACES = {
     "tune": Place("tune robot.toml --gains damping", code="python"),
     "first ticks": Place("check robot.toml", code="step"),
     "sideways test": Place("check robot.toml", BIPED),
+    "tests of a law": Place("new --tests robot.toml", code="python"),
     "tests of a rule": Place("new --tests robot.toml", code="rule"),
     "decmesh.run": Place(run_from_python, LATE_LOSS, has_run=True),
     "Scenario.check": Place(check_from_python, BIPED, "python"),
@@ -145,7 +146,6 @@ PLACES = {
 WITHOUT_START = {
     "brake hint": Place(RUN, FALL, has_run=True, exit_code=3),
     "trial runs of check": Place("check robot.toml", code="python"),
-    "calibration": Place("new --tests robot.toml", code="python"),
     "save": Place("save first", code="python", needs_recording=True),
     "report": Place("report first", FALL, "python", needs_recording=True),
     "deploy": Place("deploy robot.toml --to hosts", code="python"),
