@@ -38,6 +38,8 @@ COARSE_REALTIME = *REALTIME, "run.tick_ms=5"
 """For a run that lasts as long as its test: the plant computes and records fewer ticks."""
 IMMOVABLE = [f"board.{board}.link.inertia_kg_m2=1e5" for board in range(len(JOINTS))]
 """A body that cannot fall. Realtime runs need it, because a slow host delays the torques."""
+OFF_REFERENCE = 'allow=["off-reference"]'
+"""The immovable body never reaches its references, which fails a run of 2 s or more."""
 TUNSETIFF, TAP_WITHOUT_HEADER = 0x400454CA, 0x1002
 
 

@@ -13,7 +13,7 @@ from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
 from tests.system.c_board import security
 from tests.system.external_boards import replayed, run
-from tests.system.lan import IMMOVABLE
+from tests.system.lan import IMMOVABLE, OFF_REFERENCE
 from tests.system.rig import CRAWL, TIMEOUT_S, eventually, full_speed, has_started, status_of
 from tests.system.test_conform import run_one_clause
 
@@ -40,7 +40,7 @@ def test_boards_reconnect_to_a_new_knee_and_are_bit_identical(source, boards, pr
 @pytest.mark.usefixtures("_long_lease")
 def test_realtime_statistics_come_from_its_traces(program, tmp_path):
     settings = ["run.duration_s=2", "run.mode=realtime", "realtime.rate_hz=200", security(program)]
-    run(tmp_path / "run", "paper", commands(program, 0, 1, 2), *settings, *IMMOVABLE)
+    run(tmp_path / "run", "paper", commands(program, 0, 1, 2), *settings, *IMMOVABLE, OFF_REFERENCE)
     summary = json.loads((tmp_path / "run" / "summary.json").read_text())
     for board in summary["realtime"]["boards"].values():
         assert board["periods"] > 0

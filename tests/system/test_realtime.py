@@ -32,7 +32,7 @@ from protocol.wire.wiring import LEASE_REALTIME_MS
 from tests.commands import decmesh
 from tests.decmesh.emulation import needs_mujoco
 from tests.recorded import loop_iterations, read_run, read_spool_of, replay
-from tests.system.lan import IMMOVABLE
+from tests.system.lan import IMMOVABLE, OFF_REFERENCE
 from tests.system.rig import (
     TIMEOUT_S,
     Launched,
@@ -100,7 +100,7 @@ def check_statistics(folder: Path, joints: tuple[str, ...] = ("ankle", "knee", "
 def test_statistics_are_consistent_and_the_run_replays(
     tmp_path: Path, missed: str, busy: int
 ) -> None:
-    settings = [*SLOW, "run.duration_s=2", f"realtime.missed={missed}"]
+    settings = [*SLOW, "run.duration_s=2", OFF_REFERENCE, f"realtime.missed={missed}"]
     with hogs(busy):
         result = decmesh("run", "paper", *options(*settings), "--out", str(tmp_path / "run"))
     assert result.returncode == ExitCode.OK, result.stderr
@@ -121,6 +121,7 @@ def test_realtime_option_works_with_different_board_rates(tmp_path: Path) -> Non
     settings = [
         *IMMOVABLE,
         *rates,
+        OFF_REFERENCE,
         "run.duration_s=2",
         "election.rounds=2",
         "election.period_s=0.2",
@@ -237,8 +238,7 @@ def test_clock_skew_changes_the_loop_period(tmp_path: Path) -> None:
     """Both loops keep the nominal period on their own clocks, which run 2 % apart."""
     folder = tmp_path / "run"
     skews = ["board.0.clock.skew_ppm=10000", "board.2.clock.skew_ppm=-10000"]
-    # The immovable body never reaches its references.
-    settings = [*SLOW, "run.duration_s=3", 'allow=["off-reference"]', *skews]
+    settings = [*SLOW, "run.duration_s=3", OFF_REFERENCE, *skews]
     result = decmesh("run", "paper", *options(*settings), "--out", str(folder))
     assert result.returncode == ExitCode.OK, result.stderr
     spool = read_spool_of(folder)
