@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable, Sequence
 from itertools import product
 
 from decmesh.metrics.judging.follow_up import FollowUp
+from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.metrics.judging.late_elections import LONGEST_WAIT
 from decmesh.metrics.network.leaderless import Leaderless
@@ -56,13 +57,15 @@ def with_leaderless(evidence: str, stretches: Sequence[Leaderless]) -> str:
     return f"{evidence}; the robot had {leaderless_text(stretches)}" if stretches else evidence
 
 
-def leaderless_notes(stretches: Sequence[Leaderless], requirements: Iterable[str]) -> list[str]:
-    """Return the note with the observed times and the advice; none without a stretch."""
+def leaderless_notes(
+    stretches: Sequence[Leaderless], requirements: Iterable[str], status: str
+) -> list[str]:
+    """Return the note with the observed times, and with advice unless the run has failed."""
     if not stretches:
         return []
     observed = " and ".join(_stretch_text(each, with_end=True) for each in stretches)
-    kinds = [(stretch.leaders, stretch.side) for stretch in stretches]
-    return [with_advice(f"the robot had {observed}", requirements, kinds)]
+    note, kinds = f"the robot had {observed}", [(each.leaders, each.side) for each in stretches]
+    return [note if status == Status.FAIL else with_advice(note, requirements, kinds)]
 
 
 def with_advice(

@@ -92,7 +92,7 @@ def test_a_claim_counts_its_runs(tmp_path, allow):
     ],
 )
 def test_the_note_suggests_no_requirement_that_is_set(side, requirement, is_advised):
-    (note,) = leaderless_notes([Leaderless(1.6, 6.0, "none", side)], [requirement])
+    (note,) = leaderless_notes([Leaderless(1.6, 6.0, "none", side)], [requirement], "pass")
     assert "from 1.6 s to 6 s" in note
     assert (GAP_LIMIT in note) == is_advised
 
@@ -106,6 +106,17 @@ def test_the_suggested_limit_fails_the_robot(tmp_path, events, limit):
     (note,) = (note for note in checked(tmp_path, events).notes if "the robot had" in note)
     assert f'require "{limit}" to' in note
     assert not checked(tmp_path, f'require = ["{limit}"]\n{events}').passed
+
+
+@pytest.mark.slow
+def test_a_failed_run_gets_no_advice_on_how_to_fail(tmp_path):
+    file, out = robot_file(tmp_path, f'require = ["fell == 1"]\n{DEAF_HIP}'), tmp_path / "run"
+    for arguments in (["run", file, "--twin", "--report"], ["test", file]):
+        result = commands.decmesh(*arguments, "--out", out / arguments[0])
+        printed = result.stdout + result.stderr
+        assert "the robot had no leader from 1.6 s to" in printed
+        assert GAP_LIMIT not in printed
+    assert "to make that a failure" not in (out / "run" / "report.html").read_text()
 
 
 @pytest.mark.slow
