@@ -1,4 +1,4 @@
-"""`check` says that elections must fail only if the boards fail every one of them."""
+"""`check` reports that elections must fail only if the boards fail every one of them."""
 
 import random
 
