@@ -24,6 +24,7 @@ from typing import Any, NamedTuple, TypeVar
 
 from module_agent.custom.assignments import Assigner
 from module_agent.custom.user_code import is_installed, is_user_code, locations_of
+from module_agent.custom.written_files import WrittenFiles
 from protocol.process.interpreter import IMPORT_STATE_LOCK
 from protocol.process.os_errors import IN_ENTRY_POINT
 
@@ -92,6 +93,7 @@ class BoardModules:
         """`code` replaces the files of some modules, by name."""
         self.assigner = Assigner()
         self._code = code or {}
+        self._written = WrittenFiles()
         self._modules: dict[str, ModuleType] = {}
         self._names: set[str] = set()
         self._packages: frozenset[Path] = frozenset()
@@ -153,7 +155,7 @@ class BoardModules:
                 sys.path = search_path.copy()
                 sys.meta_path.insert(0, self)
                 try:
-                    return function(*arguments)
+                    return self._written.call(function, *arguments)
                 finally:
                     if len(modules) != size:
                         self._adopt_modules(scan)
