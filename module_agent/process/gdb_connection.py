@@ -1,9 +1,12 @@
 """The packets of GDB's remote serial protocol on a TCP connection."""
 
+import os
 import re
 import select
 import socket
+import sys
 from contextlib import suppress
+from pathlib import Path
 from typing import Self
 
 from module_agent.mcu.gdb_stub import PACKET_BYTES_MAX
@@ -24,12 +27,13 @@ class GdbConnection:
     def accept(cls, listener: socket.socket) -> Self | None:
         """Wait for a connection. Close it and return None unless it begins as GDB's does.
 
-        A port scan therefore releases no chip, and a web page cannot send commands.
+        A port scan therefore releases no chip, and a web page cannot send commands. On Linux,
+        neither can another user.
         """
         peer, _ = listener.accept()
         with suppress(OSError):
             peer.settimeout(GREETING_TIMEOUT_S)
-            if peer.recv(1, socket.MSG_PEEK) in (b"+", b"$", INTERRUPT):
+            if _is_own(peer) and peer.recv(1, socket.MSG_PEEK) in (b"+", b"$", INTERRUPT):
                 peer.settimeout(None)
                 peer.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 return cls(peer)
@@ -75,6 +79,23 @@ def is_readable(endpoint: socket.socket) -> bool:
     poller = select.poll()  # `select` fails on descriptors above 1023.
     poller.register(endpoint, select.POLLIN)
     return bool(poller.poll(0))
+
+
+def _is_own(peer: socket.socket) -> bool:
+    """Return whether the other end belongs to this user or root. Only Linux can tell."""
+    if sys.platform != "linux":
+        return True
+    ends = [
+        f"{int.from_bytes(socket.inet_aton(host), sys.byteorder):08X}:{port:04X}"
+        for host, port in (peer.getpeername(), peer.getsockname())
+    ]
+    users = "0", str(os.geteuid()), os.environ.get("SUDO_UID")
+    for table in filter(Path.exists, map(Path, ("/proc/net/tcp", "/proc/net/tcp6"))):
+        for row in map(str.split, table.read_text().splitlines()[1:]):
+            # An IPv6 socket has the address at its end. A closed socket has no inode.
+            if all(map(str.endswith, row[1:3], ends)) and row[9] != "0":
+                return row[7] in users
+    return False
 
 
 def _checksum(content: bytes) -> bytes:
