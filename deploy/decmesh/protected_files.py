@@ -9,8 +9,8 @@
 5. A symbolic link holds no data, so it is removed and renamed as usual. Rule 1 covers its target.
 6. If another program rewrites a file whose copy was removed, its path leads to the original again.
 
-This replaces the functions of Python that take paths. It does not reach other programs or C code,
-and it leaves alone the threads that were running before.
+This replaces the functions of Python that take paths, and `runner_files` those of a host library.
+It reaches neither other programs nor native modules, nor the threads that were running before.
 """
 
 import builtins
@@ -28,6 +28,8 @@ from functools import partial, wraps
 from pathlib import Path
 from tempfile import mkdtemp
 from typing import Any
+
+from protocol.process.runner_files import RUNNER_FOLDERS
 
 DEVICE_FOLDERS = "/dev/", "/proc/", "/sys/"
 _Function = Callable[..., Any]
@@ -158,6 +160,16 @@ class _Copies:
                 with suppress(OSError):
                     link.unlink()
 
+    def runner_folders(self) -> tuple[Path, Path | None]:
+        """Return the folders of `RUNNER_FOLDERS`. A scratch copy is removed even after a kill."""
+        return (self._scratch or self._own_folder()) / ".decmesh-c-files", self._scratch
+
+    def _own_folder(self) -> Path:
+        if self.folder is None:
+            self.folder = mkdtemp(prefix="decmesh-")
+            self._created.add(_real(self.folder))  # A custom opener must not copy a copy.
+        return Path(self.folder)
+
     def _is_old_folder(self, path: Any) -> bool:
         return not (_is_link(path) or self._is_new(real := _real(path))) and Path(real).is_dir()
 
@@ -180,10 +192,7 @@ class _Copies:
             self._created.add(real)
         if self._is_new(real) or not Path(real).is_file() or real.startswith(DEVICE_FOLDERS):
             return path
-        if self.folder is None:
-            self.folder = mkdtemp(prefix="decmesh-")
-            self._created.add(_real(self.folder))  # A custom opener must not copy a copy.
-        copy = self._copies.get(real) or str(Path(self.folder, str(len(self._copies))))
+        copy = self._copies.get(real) or str(self._own_folder() / str(len(self._copies)))
         if copied:
             with own_reads():
                 shutil.copy(real, copy)
@@ -193,11 +202,12 @@ class _Copies:
 
 @contextmanager
 def protected_files(scratch: Path | None = None) -> Iterator[None]:
-    """Keep the Python code in the block from changing or removing existing files."""
+    """Keep the Python and C code in the block from changing or removing existing files."""
     gc.collect()  # The controllers of the first run may write their files when they are freed.
     copies = _Copies(scratch)
     with ExitStack() as stack:
         stack.enter_context(_file_logging_paused(copies.applies))
+        stack.callback(RUNNER_FOLDERS.reset, RUNNER_FOLDERS.set(copies.runner_folders))
         for table, name, redirect in _redirects(copies):
             if name in table:
                 stack.callback(table.__setitem__, name, table[name])

@@ -20,6 +20,7 @@ from decmesh.metrics.judging.follow_up import (
     FollowUpPolicy,
     LockstepRepeat,
     can_follow,
+    has_c_code,
     is_built_in,
 )
 from decmesh.recording.arrays import Recording
@@ -73,7 +74,8 @@ class Repeats:
 
     def _follow(self, analysis: "_Analysis") -> FollowUp | None:
         found = analysis.unshared_follow_up()
-        has_classes = self._policy is FollowUpPolicy.IN_COPY or self._code.classes
+        is_python = self._policy is FollowUpPolicy.IN_COPY and not has_c_code(self._scenario)
+        has_classes = is_python or self._code.classes
         if found is None and has_classes and needs_fresh_process():
             return FollowUp(0.0, obstacle=BOUND)
         return found
