@@ -13,9 +13,10 @@ from typing import NamedTuple
 import pytest
 
 import decmesh as api
-from decmesh.atomic_file import write_all
+from decmesh.atomic_file import atomic_text, write_all
 from decmesh.cli.command_table import LazyCommands
 from decmesh.kept_files import MANIFEST
+from decmesh.tolerance.finding_folder import FindingFolder
 from tests.commands import decmesh
 
 MINE = b"# three weeks of trials\n"
@@ -219,6 +220,81 @@ def test_a_new_file_of_the_user_survives_in_a_run_folder():
     Path("fresh/events.csv").write_text("mine")
     assert error_of("export fresh") is None
     assert Path("fresh/events.kept-1.csv").read_text() == "mine"
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("folder")
+@pytest.mark.parametrize(("command", "name"), [("export", "events.csv"), ("report", "report.html")])
+def test_an_edit_survives_in_a_run_folder_without_its_manifest(command, name):
+    assert error_of(f"{command} run") is None
+    Path("run", MANIFEST).unlink()
+    edited = edit(Path("run", name))
+    for _ in range(2):
+        assert error_of(f"{command} run") is None
+        assert [file.read_bytes() for file in Path("run").glob("*.kept-*")] == [edited]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("folder")
+@pytest.mark.parametrize("ending", [b"\n", b"\r\n"])
+def test_converted_line_endings_are_no_edit(ending):
+    for end_s in ("0.05", "0.1"):
+        assert error_of(f"export run --end {end_s} --out out") is None
+        for file in Path("out").iterdir():
+            convert(file, ending)
+    assert not list(Path("out").glob("*.kept-*"))
+
+
+def convert(file, ending):
+    file.write_bytes(b"".join(line + ending for line in file.read_bytes().splitlines()))
+
+
+def test_a_finding_with_converted_line_endings_is_replaced(tmp_path):
+    convert(finding := FindingFolder(tmp_path).write("loss", ROBOT), b"\r\n")
+    FindingFolder(tmp_path)
+    assert not finding.exists()
+
+
+@pytest.mark.parametrize("ending", [b"\n", b"\r\n"])
+def test_an_unedited_scenario_is_saved_again_without_another_file(tmp_path, ending):
+    (file := tmp_path / "tuned.toml").touch()
+    for seed in (2, 3):
+        convert(api.Scenario("paper", {"run.seed": seed}).save(file), ending)
+    assert list(tmp_path.iterdir()) == [file]
+    assert api.Scenario(file)["run.seed"] == 3
+
+
+@pytest.mark.parametrize("origin", ["written", "edited", "renamed"])
+def test_saving_a_scenario_keeps_the_users_file(tmp_path, origin):
+    file = tmp_path / "tuned.toml"
+    if origin == "edited":
+        api.Scenario("paper").save(file)
+    if origin == "renamed":
+        api.Scenario("paper").save(tmp_path / "best.toml").rename(file)
+    mine = file.read_bytes() if origin == "renamed" else edit(file)
+    with pytest.warns(UserWarning, match=r"tuned\.toml as tuned\.kept-1\.toml"):
+        api.Scenario("paper", {"run.seed": 3}).save(file)
+    assert sorted(each.name for each in tmp_path.iterdir()) == ["tuned.kept-1.toml", file.name]
+    assert (tmp_path / "tuned.kept-1.toml").read_bytes() == mine
+    assert api.Scenario(file)["run.seed"] == 3
+
+
+def test_two_writers_of_one_file_do_not_mix_their_text(tmp_path):
+    table = tmp_path / "ticks.csv"
+    with atomic_text(table) as first:
+        print("first", end="", file=first, flush=True)
+        with atomic_text(table) as second:
+            second.write("second")
+        assert table.read_text() == "second"
+        first.write(" table")
+    assert contents(tmp_path) == {table: b"first table"}
+
+
+def test_the_temporary_file_of_a_killed_writer_is_used_again(tmp_path):
+    (tmp_path / "ticks.csv.unfinished").write_text("the start of a long table")
+    with atomic_text(tmp_path / "ticks.csv") as file:
+        file.write("short")
+    assert contents(tmp_path) == {tmp_path / "ticks.csv": b"short"}
 
 
 def test_a_saved_scenario_replaces_no_source_file(tmp_path):

@@ -44,7 +44,9 @@ def test_a_saved_scenario_keeps_its_changes(name: str, tmp_path: Path) -> None:
 
 def test_a_saved_file_contains_only_the_differences(tmp_path: Path) -> None:
     file = decmesh.Scenario("paper", {"run.duration_s": 7}).save(tmp_path / "mine.toml")
-    assert file.read_text("utf-8") == 'extends = "paper"\nformat = 2\n\n[run]\nduration_s = 7\n'
+    comment, _, text = file.read_text("utf-8").partition("\n")
+    assert comment.startswith("# Written by Scenario.save")
+    assert text == 'extends = "paper"\nformat = 2\n\n[run]\nduration_s = 7\n'
     extension = decmesh.Scenario(file, {"run.seed": 2}).save(tmp_path / "above.toml")
     assert extension.read_text("utf-8").startswith('extends = "mine.toml"\n')
     assert load(str(extension)).run.ticks == 7000
