@@ -7,9 +7,12 @@ run folder outside the home folder it names the user too, and it fails once that
 import os
 import re
 from collections.abc import Callable
+from functools import cache
+from typing import Any
 
 from msgspec.structs import replace
 
+from protocol.process.shell import quote
 from protocol.robot.scenario import Scenario, canonical
 
 HOME = "{home}"
@@ -18,12 +21,31 @@ HOME = "{home}"
 
 def without_home(text: str, substitute: str = "~") -> str:
     """Replace the home folder at the start of each absolute path in a text."""
-    home = _home()
-    spellings = {each for each in (home.rstrip("/"), os.path.realpath(home)) if each.strip("/")}
-    for spelling in sorted(spellings, key=len, reverse=True):
-        whole_folder = rf"(?<![\w.~}}-]){re.escape(spelling)}(?![^/\s'\":,;)])"
-        text = re.sub(whole_folder, substitute, text)
+    for spelling in _spellings(_home()):
+        if spelling in text:
+            whole_folder = rf"(?<![\w.~}}-]){re.escape(spelling)}(?![^/\s'\":,;)])"
+            text = re.sub(whole_folder, substitute, text)
     return text
+
+
+def shareable(value: Any) -> Any:
+    """Apply `without_home` to a result: a text, or all texts in JSON values.
+
+    The commands in it can still be pasted. Their file is their first argument, and a shell expands
+    `~` only outside quotes.
+    """
+    if isinstance(value, dict):
+        return {shareable(key): shareable(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return list(map(shareable, value))
+    if type(value) is not str:  # A subclass, such as markup, would lose its type.
+        return value
+    for spelling in _spellings(_home()) if "'" in value else ():
+        for name in ("x x", "x\nx"):  # They need the two kinds of quotes.
+            start = quote(f"{spelling}/{name}").rpartition("/")[0]
+            opening = start[: start.index("'") + 1]
+            value = re.sub(rf"(decmesh \w+ ){re.escape(start)}/", rf"\1~/{opening}", value)
+    return without_home(value)
 
 
 def stored_form(scenario: Scenario) -> bytes:
@@ -39,6 +61,12 @@ def with_home(stored: Scenario) -> Scenario:
 
 def _home() -> str:
     return os.path.expanduser("~")  # noqa: PTH111 - never raises
+
+
+@cache
+def _spellings(home: str) -> list[str]:
+    spellings = {each for each in (home.rstrip("/"), os.path.realpath(home)) if each.strip("/")}
+    return sorted(spellings, key=len, reverse=True)
 
 
 def _with_paths(scenario: Scenario, convert: Callable[[str], str]) -> Scenario:

@@ -100,9 +100,8 @@ def project(tmp_path, monkeypatch):
 
 
 def decmesh(line):
-    return subprocess.run(
-        [*DECMESH, *shlex.split(line)], capture_output=True, text=True, check=False
-    )
+    words = map(os.path.expanduser, shlex.split(line))
+    return subprocess.run([*DECMESH, *words], capture_output=True, text=True, check=False)
 
 
 def content(file):
@@ -137,6 +136,13 @@ COMMANDS = {
     "study": ["study robot.toml --vary run.seed=1,2 --workers 1 --out OUT/study"],
     "stress": ["stress robot.toml --runs 18 --only table --workers 1 --out OUT/stress"],
     "explain": ["run broken.toml --twin --out OUT/run", "explain OUT/run --runs 3 --controllers ."],
+    "typed paths": [
+        "test ~/robot/broken.toml --workers 1 --out ~/robot/OUT/test --junit OUT/test.xml",
+        "run ~/robot/broken.toml --twin --report --out ~/robot/OUT/run --junit OUT/run.xml",
+        "study ~/robot/broken.toml --seeds 2 --workers 1 --out ~/robot/OUT/s --junit OUT/s.xml",
+        "stress ~/robot/broken.toml --workers 1 --out ~/robot/OUT/stress --junit OUT/stress.xml",
+        "explain ~/robot/broken.toml --runs 3 --out ~/robot/OUT/explained.toml",
+    ],
     "deploy": ["deploy python.toml --to OUT/hosts"],
 }
 

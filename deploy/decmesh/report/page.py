@@ -14,6 +14,7 @@ from typing import Literal, Self
 from jinja2 import Environment, StrictUndefined
 
 from decmesh.metrics.judging.requirement_result import RequirementResult
+from protocol.process.home_folder import shareable
 
 SVG_BYTES_MAX = 300_000
 """A larger SVG is embedded as PNG instead, if the PNG is smaller."""
@@ -227,7 +228,11 @@ class Page:
                 _check(block)
         template = files("decmesh.report").joinpath("page.html").read_text("utf-8")
         environment = Environment(
-            autoescape=True, trim_blocks=True, lstrip_blocks=True, undefined=StrictUndefined
+            autoescape=True,
+            trim_blocks=True,
+            lstrip_blocks=True,
+            undefined=StrictUndefined,
+            finalize=shareable,
         )
         environment.tests["figure"] = lambda block: isinstance(block, Figure)
         environment.tests["table"] = lambda block: isinstance(block, PageTable)

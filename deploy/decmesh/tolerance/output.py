@@ -13,6 +13,7 @@ from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.searches.results import ClaimResult, Failure, ScenarioTraits, StressResult
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.trials.trial import Trial
+from protocol.process.home_folder import shareable
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import ScenarioError
 
@@ -63,7 +64,7 @@ def write_results(result: StressResult, traits: ScenarioTraits) -> list[Path]:
     from decmesh.tolerance.views.page import stress_page  # noqa: PLC0415 - imports Matplotlib
 
     with atomic_text(result.folder / JSON) as file:
-        file.write(json.dumps(result.as_json(), indent=2) + "\n")
+        file.write(json.dumps(shareable(result.as_json()), indent=2) + "\n")
     with atomic_text(result.folder / PAGE) as file:
         file.write(stress_page(result, traits).html())
     return [result.folder / JSON, result.folder / PAGE]

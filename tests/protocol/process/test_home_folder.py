@@ -1,11 +1,13 @@
 """The placeholder for the home folder."""
 
 import json
+import subprocess
 
 import pytest
 
 from decmesh.scenario.load import load
-from protocol.process.home_folder import stored_form, with_home, without_home
+from protocol.process.home_folder import shareable, stored_form, with_home, without_home
+from protocol.process.shell import quote_path
 from protocol.robot.scenario import decode
 
 
@@ -22,6 +24,19 @@ from protocol.robot.scenario import decode
 def test_only_the_whole_home_folder_is_replaced(monkeypatch, home, text, expected):
     monkeypatch.setenv("HOME", home)
     assert without_home(text) == (expected or text)
+
+
+@pytest.mark.parametrize("user", ["doe", "j doe", "o'doe", "d\u00f6doe"])
+@pytest.mark.parametrize("name", ["a.toml", "my robot/it's.toml", "a\tb.toml"])
+def test_a_shared_command_can_be_pasted_and_names_no_user(monkeypatch, user, name):
+    monkeypatch.setenv("HOME", f"/users/{user}")
+    file = f"/users/{user}/{name}"
+    shared = shareable({"checks": [{"file": file, "command": f"decmesh test {quote_path(file)}"}]})
+    (check,) = shared["checks"]
+    assert check["file"] == f"~/{name}"
+    assert "doe" not in check["command"]
+    script = f'decmesh() {{ printf %s "$2"; }}; {check["command"]}'
+    assert subprocess.check_output(["bash", "-c", script], text=True) == file
 
 
 def test_a_stored_command_is_restored_and_keeps_its_tilde(tmp_path, monkeypatch):
