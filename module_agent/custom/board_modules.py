@@ -155,7 +155,7 @@ class BoardModules:
                 sys.path = search_path.copy()
                 sys.meta_path.insert(0, self)
                 try:
-                    return self._written.call(function, *arguments)
+                    return self._written.call(function, arguments)
                 finally:
                     if len(modules) != size:
                         self._adopt_modules(scan)

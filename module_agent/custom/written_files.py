@@ -2,49 +2,103 @@
 
 No later moment is safe. An unplug kills the board's process, a worker is killed at its end, and
 the garbage collector may close a descriptor before the buffer above it.
+
+1. Only regular files are flushed. A pipe can block, and its reader may leave at any time.
+2. Only the process that opened a file flushes it. A fork would write the same buffer again.
+3. The files of other threads are left alone, because they may be the calling script's.
+4. A compressor keeps its buffer, because each flush would enlarge its output.
 """
 
 import builtins
 import io
+import os
+import stat
 from collections.abc import Callable
+from functools import update_wrapper
+from threading import get_ident
 from typing import Any, TypeVar
 from weakref import ref
 
 T = TypeVar("T")
+_Files = dict[ref[Any], int]
+"""Each file, and the process that opened it."""
+
+
+class _RecordingOpen:
+    """Replaces `open` during a call. Like `open`, and unlike a function, it binds to no instance.
+
+    A module that is imported during a call may keep it, so it belongs to no board.
+    """
+
+    def __init__(self, original: Callable[..., Any]) -> None:
+        update_wrapper(self, original, updated=())
+        self.original = original
+
+    def __call__(self, *arguments: Any, **options: Any) -> Any:
+        file = self.original(*arguments, **options)
+        if (files := _calls.get(get_ident())) is not None and is_buffered_on_disk(file):
+            files[ref(file, lambda dropped: files.pop(dropped, None))] = os.getpid()
+        return file
+
+
+_calls: dict[int, _Files | None] = {}
+"""The files of the running call, by its thread."""
 
 
 class WrittenFiles:
-    """The open files of one class. A file that its code has closed or dropped is forgotten."""
+    """The open files of one board. A file that its code has closed or dropped is forgotten."""
 
     def __init__(self) -> None:
-        self._files: list[ref[Any]] = []
+        self._files: _Files = {}
+        self._opens = _RecordingOpen(builtins.open), _RecordingOpen(io.open)
 
-    def call(self, function: Callable[..., T], *arguments: Any) -> T:
-        """Call a function, and then flush all files that it has opened so far. Raises OSError."""
-        previous = builtins.open, io.open
+    def call(self, function: Callable[..., T], arguments: tuple[Any, ...]) -> T:
+        """Call a function, and then flush all files that it has opened so far. Raises OSError.
 
-        def recording_open(*given: Any, **options: Any) -> Any:
-            if (file := previous[0](*given, **options)).writable():
-                self._files.append(ref(file))
-            return file
-
-        builtins.open = io.open = recording_open
+        The caller must hold `IMPORT_STATE_LOCK`, as `open` is replaced for the whole process.
+        """
+        builtin_open, io_open = self._opens
+        if builtin_open.original is not builtins.open or io_open.original is not io.open:
+            builtin_open, io_open = _RecordingOpen(builtins.open), _RecordingOpen(io.open)
+            self._opens = builtin_open, io_open
+        outer = _calls.get(thread := get_ident())
         try:
-            return function(*arguments)
+            _calls[thread], builtins.open, io.open = self._files, builtin_open, io_open
+            result = function(*arguments)
         finally:
-            builtins.open, io.open = previous
-            if self._files:
-                self._flush()
+            _calls[thread] = outer
+            if builtins.open is builtin_open:  # Otherwise the code has replaced it for good.
+                builtins.open = builtin_open.original
+            if io.open is io_open:
+                io.open = io_open.original
+            error = self._flush() if self._files else None
+        if error is not None:  # The function's own exception takes precedence.
+            raise error
+        return result
 
-    def _flush(self) -> None:
-        files = [file for each in self._files if (file := each()) is not None and _is_open(file)]
-        self._files = list(map(ref, files))
-        for file in files:
-            file.flush()
+    def _flush(self) -> OSError | None:
+        """Flush every file, and return the first error."""
+        first, process = None, os.getpid()
+        for key, opener in self._files.copy().items():
+            if opener == process and (file := key()) is not None:
+                try:
+                    file.flush()
+                except ValueError:  # It was closed or detached.
+                    self._files.pop(key, None)
+                except OSError as error:
+                    error.filename = file.name
+                    first = first or error
+        return first
 
 
-def _is_open(file: Any) -> bool:
+def is_buffered_on_disk(file: object) -> bool:
+    """Return whether an object is an open buffer for writing directly to a regular file."""
     try:
-        return not file.closed
-    except ValueError:  # Its buffer was detached.
+        buffer = file.buffer if type(file) is io.TextIOWrapper else file
+        return (
+            (type(buffer) is io.BufferedWriter or type(buffer) is io.BufferedRandom)
+            and type(buffer.raw) is io.FileIO
+            and stat.S_ISREG(os.fstat(buffer.fileno()).st_mode)
+        )
+    except (ValueError, OSError):  # It was closed or detached.
         return False

@@ -69,7 +69,7 @@ class _Reach(Fingerprint):
 
     def _named_attributes(self) -> set[tuple[str, str]]:
         """Return the attributes of the user's modules that the code may read, as in `knobs.KP`."""
-        modules = filter(_is_users, self._imported | (self.words & sys.modules.keys()))
+        modules = filter(is_users_module, self._imported | (self.words & sys.modules.keys()))
         return {
             (module, name)
             for module in modules
@@ -90,10 +90,11 @@ class _Reach(Fingerprint):
         return super()._code_parts(value)
 
     def _is_local(self, value: type | FunctionType) -> bool:
-        return _is_users(value.__module__) or value.__module__ not in sys.modules
+        return is_users_module(value.__module__) or value.__module__ not in sys.modules
 
 
-def _is_users(name: str) -> bool:
+def is_users_module(name: str) -> bool:
+    """Return whether a loaded module is the script or one of the user's."""
     module = sys.modules.get(name)
     return module is not None and (
         name == "__main__" or is_user_code(name, locations_of(module), ())
