@@ -29,13 +29,14 @@ def builds(headers):
         for file in sorted(ROOT.glob("module_agent/c/*.c"))
         if not file.name.startswith(("python", "hal_zenoh"))
     ]
+    runner = sorted(ROOT.glob("module_agent/c/step/runner*.c"))
     for target, link_flags in TARGETS.items():
         for extension in project["tool"]["setuptools"]["ext-modules"]:
             # Zig's linker for macOS has no link-time optimisation.
             flags = [flag for flag in extension["extra-compile-args"] if flag != "-flto"]
             flags += ["-shared", "-fPIC", f"-I{headers}", *link_flags]
             yield target, extension["name"], [*flags, *extension["sources"]]
-        yield target, "runner", ["-std=gnu11", "-O2", "module_agent/c/step/runner.c"]
+        yield target, "runner", ["-std=gnu11", "-O2", *runner]
         yield target, "board", ["-std=c11", "-O2", *board]
 
 

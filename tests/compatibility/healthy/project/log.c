@@ -9,7 +9,6 @@ float law(const decmesh_config *config, const decmesh_servo_input *seen) {
   if (!file)
     file = fopen("hip.csv", "w");
   fprintf(file, "%d,%g\n", (int)seen->tick, seen->error_rad);
-  fflush(file);
   return -(seen->gravity_nm_rad * seen->sway_rad + seen->kp_nm_rad * seen->error_rad +
            seen->kd_nm_s_rad * seen->rate_rad_s);
 }
