@@ -12,11 +12,13 @@ RUNNER_FOLDERS: ContextVar[Callable[[], tuple[Path, Path | None]] | None] = Cont
     "runner_folders", default=None
 )
 """While a run is repeated: returns the folder for the copies, and the scratch copy."""
+VARIABLES = "DECMESH_COPIES", "DECMESH_SCRATCH"
 
 
-def runner_environment() -> dict[str, str] | None:
-    """Return the environment of a host library's process; None in a real run."""
+def runner_environment() -> dict[str, str]:
+    """Return the environment of a host library's process. It never inherits `VARIABLES`."""
+    environment = {name: value for name, value in os.environ.items() if name not in VARIABLES}
     if (folders := RUNNER_FOLDERS.get()) is None:
-        return None
-    named = zip(("DECMESH_COPIES", "DECMESH_SCRATCH"), folders(), strict=True)
-    return os.environ | {name: os.path.realpath(folder) for name, folder in named if folder}
+        return environment
+    named = zip(VARIABLES, folders(), strict=True)
+    return environment | {name: os.path.realpath(folder) for name, folder in named if folder}

@@ -1,7 +1,7 @@
 /* Protects the user's files while a host library runs again, as protected_files.py does for Python.
  *
  * 1. The runner's definitions of these functions precede the C library's, also for C++ streams.
- *    Without DECMESH_COPIES, as in a real run, they change nothing.
+ *    Without DECMESH_COPIES, as in a real run, each only calls the next function of its name.
  * 2. Before its first change, a file is copied to that folder. From then on, its path leads to the
  *    copy. New files are created there too. No original is touched, so a kill loses nothing.
  * 3. Devices, sockets and the scratch copy DECMESH_SCRATCH are used as they are.
@@ -9,12 +9,15 @@
  *    nothing. Code that needs them does not reproduce its run, and gets the real folder.
  *
  * This needs the flat symbol lookup of Linux. It reaches no other program and no raw system call.
+ * Preloading it would break healthy JSON programs: they execute files that they have just built,
+ * bind sockets in new folders, replace links, or have a sanitizer that must be loaded first.
  */
 #define _GNU_SOURCE
 #undef _FILE_OFFSET_BITS /* With these, the headers rename or define the functions. */
 #undef _TIME_BITS
 #undef _FORTIFY_SOURCE
 #include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
@@ -28,10 +31,43 @@
 #include <unistd.h>
 
 #ifdef __linux__
+#include <alloca.h>
 #include <sys/sendfile.h>
 
-#define REAL(function) ((__typeof__(function) *)dlsym(RTLD_NEXT, #function))
-#define PATH_AT(folder, path, changes) redirected(folder, path, changes, (char[PATH_MAX]){0})
+/* These functions have a second name in glibc, which contains 64. */
+// clang-format off
+#define SIZED(X, bits) \
+  X(open##bits) X(openat##bits) X(__open##bits##_2) X(__openat##bits##_2) \
+  X(creat##bits) X(fopen##bits) X(freopen##bits) X(truncate##bits) X(stat##bits) \
+  X(lstat##bits) X(mkstemp##bits)
+#define OTHERS(X) \
+  X(access) X(chdir) X(remove) X(unlink) X(unlinkat) X(rmdir) X(rename) X(renameat) X(renameat2) \
+  X(mkdir) X(chmod) X(system) X(popen)
+#define EACH_FUNCTION(X) SIZED(X, ) SIZED(X, 64) OTHERS(X)
+// clang-format on
+#define DECLARE(function) static void *next_##function;
+#define LOOK_UP(function) next_##function = dlsym(RTLD_NEXT, #function);
+
+EACH_FUNCTION(DECLARE)
+static const char *copies, *scratch;
+
+/* This runs once, because dlsym clears dlerror and is unsafe in a signal handler, and because the
+ * library may change its environment. The constructor of another library can need it earlier. */
+__attribute__((constructor)) static void prepare(void) {
+  static int is_prepared;
+  if (is_prepared)
+    return;
+  EACH_FUNCTION(LOOK_UP)
+  dlerror(); /* A C library that lacks a function has no caller of it either. */
+  copies = getenv("DECMESH_COPIES");
+  scratch = copies ? getenv("DECMESH_SCRATCH") : NULL;
+  is_prepared = 1;
+}
+
+#define REAL(function) (prepare(), (__typeof__(function) *)next_##function)
+/* A real run allocates no buffer, because a thread's stack can be small. */
+#define PATH_AT(folder, path, changes)                                                             \
+  (prepare(), copies ? redirected(folder, path, changes, alloca(PATH_MAX)) : (path))
 #define PATH(path, changes) PATH_AT(AT_FDCWD, path, changes)
 #define PRINT(buffer, ...) (snprintf(buffer, PATH_MAX, __VA_ARGS__) < PATH_MAX)
 
@@ -50,22 +86,30 @@ static int is_below(const char *real, const char *folder) {
 }
 
 /* A large file must not count towards the timeout of a step. */
-static void copy_file(const char *real, const char *copy) {
+static void copy_file(const char *real, const char *copy, mode_t mode) {
   sigset_t all, before;
   sigfillset(&all);
   sigprocmask(SIG_BLOCK, &all, &before);
   int from = REAL(open)(real, O_RDONLY), to = REAL(open)(copy, O_WRONLY | O_CREAT, 0600);
   while (sendfile(to, from, NULL, INT_MAX) > 0)
     continue;
+  fchmod(to, mode & 07777);
   close(from);
   close(to);
   sigprocmask(SIG_SETMASK, &before, NULL);
 }
 
+/* Returns the type of the folder of a resolved path as the repeat sees it; 0 if it is absent. */
+static mode_t folder_type(const char *real) {
+  char folder[PATH_MAX];
+  struct stat status;
+  return PRINT(folder, "%s", real) && stat(dirname(folder), &status) == 0 ? status.st_mode & S_IFMT
+                                                                          : 0;
+}
+
 /* Returns the path to use. Each changed path has a folder, which stays if its copy is removed. */
-static const char *redirected(int folder, const char *path, int changes, char *copy) {
-  const char *copies = getenv("DECMESH_COPIES"), *scratch = getenv("DECMESH_SCRATCH");
-  if (!copies || !path || !*path)
+static const char *path_to_use(int folder, const char *path, int changes, char *copy) {
+  if (!path || !*path)
     return path;
   char whole[PATH_MAX], real[PATH_MAX], place[PATH_MAX];
   int is_relative = folder != AT_FDCWD && *path != '/';
@@ -85,37 +129,65 @@ static const char *redirected(int folder, const char *path, int changes, char *c
     return "";
   if (!changes)
     return REAL(access)(place, F_OK) == 0 ? copy : path;
+  mode_t parent = type ? S_IFDIR : folder_type(real);
+  if (parent != S_IFDIR)
+    return parent ? path : ""; /* The call fails as in a real run. */
   REAL(mkdir)(copies, 0700);
   if (REAL(mkdir)(place, 0700) == 0 && type) {
     if (type == S_IFDIR)
       REAL(mkdir)(copy, 0700);
     else
-      copy_file(type == S_IFREG ? real : "/dev/null", copy);
+      copy_file(type == S_IFREG ? real : "/dev/null", copy, status.st_mode);
   }
   return copy;
 }
 
-static int writes(const char *mode) { return *mode != 'r' || strchr(mode, '+'); }
-
-static int open_at(int folder, const char *path, int flags, va_list rest) {
-  int is_unnamed = (flags & O_TMPFILE) == O_TMPFILE;
-  mode_t mode = is_unnamed || flags & O_CREAT ? va_arg(rest, mode_t) : 0;
-  int changes = !is_unnamed && flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC);
-  return REAL(openat64)(folder, PATH_AT(folder, path, changes), flags, mode);
+__attribute__((noinline)) static const char *redirected(int folder, const char *path, int changes,
+                                                        char *copy) {
+  int callers_errno = errno;
+  path = path_to_use(folder, path, changes, copy);
+  errno = callers_errno;
+  return path;
 }
 
-#define OPEN_AT(folder)                                                                            \
+static int writes(const char *mode) { return *mode != 'r' || strchr(mode, '+'); }
+
+/* Returns whether a path is a symbolic link, which has no copy. A real run does not look. */
+static int is_link(const char *path) {
+  prepare();
+  int callers_errno = errno, result = copies && readlink(path, &(char){0}, 1) > 0;
+  errno = callers_errno;
+  return result;
+}
+
+static int is_unnamed(int flags) { return (flags & O_TMPFILE) == O_TMPFILE; }
+
+static int changes_file(int flags) {
+  return !is_unnamed(flags) && flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC);
+}
+
+#define TAKE_MODE                                                                                  \
   va_list rest;                                                                                    \
   va_start(rest, flags);                                                                           \
-  int descriptor = open_at(folder, path, flags, rest);                                             \
-  va_end(rest);                                                                                    \
-  return descriptor
+  mode_t mode = is_unnamed(flags) || flags & O_CREAT ? va_arg(rest, mode_t) : 0;                   \
+  va_end(rest)
 
-/* These functions also have a name that ends with 64. */
+/* A build with _FORTIFY_SOURCE calls the names that end with _2. */
 #define DEFINE_FOR(bits)                                                                           \
-  int open##bits(const char *path, int flags, ...) { OPEN_AT(AT_FDCWD); }                          \
-  int openat##bits(int folder, const char *path, int flags, ...) { OPEN_AT(folder); }              \
-  int __open##bits##_2(const char *path, int flags) { return open(path, flags); }                  \
+  int open##bits(const char *path, int flags, ...) {                                               \
+    TAKE_MODE;                                                                                     \
+    return REAL(open##bits)(PATH(path, changes_file(flags)), flags, mode);                         \
+  }                                                                                                \
+  int openat##bits(int folder, const char *path, int flags, ...) {                                 \
+    TAKE_MODE;                                                                                     \
+    return REAL(openat##bits)(folder, PATH_AT(folder, path, changes_file(flags)), flags, mode);    \
+  }                                                                                                \
+  int __open##bits##_2(const char *path, int flags) {                                              \
+    return REAL(__open##bits##_2)(PATH(path, changes_file(flags)), flags);                         \
+  }                                                                                                \
+  int __openat##bits##_2(int folder, const char *path, int flags) {                                \
+    return REAL(__openat##bits##_2)(folder, PATH_AT(folder, path, changes_file(flags)), flags);    \
+  }                                                                                                \
   int creat##bits(const char *path, mode_t mode) {                                                 \
     return REAL(creat##bits)(PATH(path, 1), mode);                                                 \
   }                                                                                                \
@@ -129,7 +201,10 @@ static int open_at(int folder, const char *path, int flags, va_list rest) {
     return REAL(truncate##bits)(PATH(path, 1), size);                                              \
   }                                                                                                \
   int stat##bits(const char *path, struct stat##bits *status) {                                    \
-    return fstatat##bits(AT_FDCWD, PATH(path, 0), status, 0);                                      \
+    return REAL(stat##bits)(PATH(path, 0), status);                                                \
+  }                                                                                                \
+  int lstat##bits(const char *path, struct stat##bits *status) {                                   \
+    return REAL(lstat##bits)(is_link(path) ? path : PATH(path, 0), status);                        \
   }                                                                                                \
   int mkstemp##bits(char *path) { return moved_to_copy(REAL(mkstemp##bits)(path), path); }
 
@@ -143,10 +218,13 @@ static int moved_to_copy(int descriptor, const char *path) {
 }
 
 DEFINE_FOR()
+#ifdef __GLIBC__
 DEFINE_FOR(64)
+#endif
 
 int access(const char *path, int mode) { return REAL(access)(PATH(path, 0), mode); }
 int chdir(const char *path) { return REAL(chdir)(PATH(path, 0)); }
+int chmod(const char *path, mode_t mode) { return REAL(chmod)(PATH(path, 1), mode); }
 int remove(const char *path) { return REAL(remove)(PATH(path, 1)); }
 int unlink(const char *path) { return REAL(unlink)(PATH(path, 1)); }
 int rmdir(const char *path) { return REAL(rmdir)(PATH(path, 1)); }
@@ -156,15 +234,31 @@ int unlinkat(int folder, const char *path, int flags) {
   return REAL(unlinkat)(folder, PATH_AT(folder, path, 1), flags);
 }
 
-int mkdir(const char *path, mode_t mode) {
-  return REAL(mkdir)(PATH(path, access(path, F_OK) != 0), mode);
+int renameat(int from_folder, const char *from, int to_folder, const char *to) {
+  return REAL(renameat)(from_folder, PATH_AT(from_folder, from, 1), to_folder,
+                        PATH_AT(to_folder, to, 1));
 }
 
+int renameat2(int from_folder, const char *from, int to_folder, const char *to, unsigned flags) {
+  return REAL(renameat2)(from_folder, PATH_AT(from_folder, from, 1), to_folder,
+                         PATH_AT(to_folder, to, 1), flags);
+}
+
+static int is_absent(const char *path) {
+  int callers_errno = errno, result = access(path, F_OK);
+  errno = callers_errno;
+  return result != 0;
+}
+
+int mkdir(const char *path, mode_t mode) { return REAL(mkdir)(PATH(path, is_absent(path)), mode); }
+
 int system(const char *command) {
-  return REAL(system)(command && getenv("DECMESH_SCRATCH") ? ":" : command);
+  prepare();
+  return REAL(system)(command && scratch ? ":" : command);
 }
 
 FILE *popen(const char *command, const char *mode) {
-  return REAL(popen)(*mode == 'w' && getenv("DECMESH_SCRATCH") ? "cat >/dev/null" : command, mode);
+  prepare();
+  return REAL(popen)(*mode == 'w' && scratch ? "cat >/dev/null" : command, mode);
 }
 #endif
