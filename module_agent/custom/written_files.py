@@ -57,10 +57,10 @@ class WrittenFiles:
 
         The caller must hold `IMPORT_STATE_LOCK`, as `open` is replaced for the whole process.
         """
-        builtin_open, io_open = self._opens
-        if builtin_open.original is not builtins.open or io_open.original is not io.open:
-            builtin_open, io_open = _RecordingOpen(builtins.open), _RecordingOpen(io.open)
-            self._opens = builtin_open, io_open
+        previous, previous_io, (builtin_open, io_open) = builtins.open, io.open, self._opens
+        if builtin_open.original is not previous or io_open.original is not previous_io:
+            self._opens = _RecordingOpen(previous), _RecordingOpen(previous_io)
+            builtin_open, io_open = self._opens
         outer = _calls.get(thread := get_ident())
         try:
             _calls[thread], builtins.open, io.open = self._files, builtin_open, io_open
@@ -68,9 +68,9 @@ class WrittenFiles:
         finally:
             _calls[thread] = outer
             if builtins.open is builtin_open:  # Otherwise the code has replaced it for good.
-                builtins.open = builtin_open.original
+                builtins.open = previous
             if io.open is io_open:
-                io.open = io_open.original
+                io.open = previous_io
             error = self._flush() if self._files else None
         if error is not None:  # The function's own exception takes precedence.
             raise error
