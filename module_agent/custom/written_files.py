@@ -14,14 +14,16 @@ import io
 import os
 import stat
 from collections.abc import Callable
+from contextvars import ContextVar
 from functools import update_wrapper
-from threading import get_ident
 from typing import Any, TypeVar
 from weakref import ref
 
 T = TypeVar("T")
 _Files = dict[ref[Any], int]
 """Each file, and the process that opened it."""
+_CALL_FILES: ContextVar[_Files | None] = ContextVar("call_files", default=None)
+"""The files of the call that this thread is running."""
 
 
 class _RecordingOpen:
@@ -36,13 +38,9 @@ class _RecordingOpen:
 
     def __call__(self, *arguments: Any, **options: Any) -> Any:
         file = self.original(*arguments, **options)
-        if (files := _calls.get(get_ident())) is not None and is_buffered_on_disk(file):
+        if (files := _CALL_FILES.get()) is not None and is_buffered_on_disk(file):
             files[ref(file, lambda dropped: files.pop(dropped, None))] = os.getpid()
         return file
-
-
-_calls: dict[int, _Files | None] = {}
-"""The files of the running call, by its thread."""
 
 
 class WrittenFiles:
@@ -61,12 +59,12 @@ class WrittenFiles:
         if builtin_open.original is not previous or io_open.original is not previous_io:
             self._opens = _RecordingOpen(previous), _RecordingOpen(previous_io)
             builtin_open, io_open = self._opens
-        outer = _calls.get(thread := get_ident())
+        token = _CALL_FILES.set(self._files)
         try:
-            _calls[thread], builtins.open, io.open = self._files, builtin_open, io_open
+            builtins.open, io.open = builtin_open, io_open
             result = function(*arguments)
         finally:
-            _calls[thread] = outer
+            _CALL_FILES.reset(token)
             if builtins.open is builtin_open:  # Otherwise the code has replaced it for good.
                 builtins.open = previous
             if io.open is io_open:

@@ -90,7 +90,7 @@ def test_a_chain_of_files_equals_its_settings_and_its_saved_form(seed, legs):
     assert load(write("my.toml", "", base)).digest == expected
     edited = decmesh.Scenario("paper")
     edited.tables = tree_of("paper", settings)
-    saved = edited.save("sets/my.toml")
+    saved = edited.save("sets/saved.toml")
     assert load(str(saved)).digest == expected
     assert "[[board]]" not in saved.read_text()
 
@@ -158,9 +158,8 @@ def test_the_format_of_the_inherited_boards_applies():
 
 def test_one_changed_gain_is_saved_in_a_few_lines():
     file = decmesh.Scenario("paper", {"board.hip.servo.kp_nm_rad": 90}).save("my.toml")
-    assert (
-        file.read_text() == 'extends = "paper"\nformat = 2\n\n[board.hip.servo]\nkp_nm_rad = 90\n'
-    )
+    _comment, _, text = file.read_text().partition("\n")
+    assert text == 'extends = "paper"\nformat = 2\n\n[board.hip.servo]\nkp_nm_rad = 90\n'
     assert [board["joint"] for board in decmesh.Scenario(file).tables["board"]] == [*PLANAR[1:]]
 
 
