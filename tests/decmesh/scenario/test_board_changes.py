@@ -90,7 +90,8 @@ def test_a_chain_of_files_equals_its_settings_and_its_saved_form(seed, legs):
     assert load(write("my.toml", "", base)).digest == expected
     edited = decmesh.Scenario("paper")
     edited.tables = tree_of("paper", settings)
-    saved = edited.save("sets/saved.toml")
+    Path("sets/my.toml").unlink()
+    saved = edited.save("sets/my.toml")
     assert load(str(saved)).digest == expected
     assert "[[board]]" not in saved.read_text()
 
