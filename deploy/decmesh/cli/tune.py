@@ -64,7 +64,7 @@ def tune(
     Example: decmesh tune robot.toml --gains damping --out damped.toml
     """
     from decmesh.cli import tuning
-    from decmesh.metrics.judging.custom_repeat import call_here
+    from decmesh.metrics.judging.custom_repeat import call_again, with_note_printed
     from decmesh.scenario.writing import scenario_text
     from decmesh.stability.parts import add_typical_parts
 
@@ -75,7 +75,9 @@ def tune(
     attaches = _read_modules(loaded, modules or [])
     file = file or Path(f"{source.path.stem}-tuned.toml")
     tuning.require_new(file)
-    result = call_here(lambda: tuning.tune_with_progress(source, kinds, attaches), loaded)
+    result = with_note_printed(
+        *call_again(lambda: tuning.tune_with_progress(source, kinds, attaches), loaded)
+    )
     text = scenario_text(result.tree, source.path, file.parent)
     tuning.write_new(file, f"{tuning.tuning_comment(result)}\n{text}")
     verdicts = tuning.tuned_verdicts(result)

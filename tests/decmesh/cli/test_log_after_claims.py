@@ -1,4 +1,4 @@
-"""After `test`, a log of custom code begins with the own run, although claims write it too."""
+"""After `test`, a log of custom code is that of the own run, although claims start it too."""
 
 import json
 
@@ -12,7 +12,7 @@ pytestmark = pytest.mark.slow
 PYTHON = """
 class Law:
     def __init__(self, config):
-        self.log = open(LOG, "w")
+        self.log = open(LOG, "a")
 
     def torque_nm(self, seen):
         print(seen.error_rad, file=self.log)
@@ -26,7 +26,7 @@ C = r"""
 float law(const decmesh_config *config, const decmesh_servo_input *seen) {
   static FILE *log;
   (void)config;
-  if (!log) log = fopen(LOG, "w");
+  if (!log) log = fopen(LOG, "a");
   fprintf(log, "%.9g\n", seen->error_rad);
   fflush(log);
   return -seen->gravity_nm_rad * seen->sway_rad - 60 * seen->error_rad - 20 * seen->rate_rad_s;
@@ -46,7 +46,7 @@ TICKS = 100
     ("law", "is_absolute"),
     [("law:Law", False), pytest.param("law.c:law", True, marks=needs_compiler)],
 )
-def test_the_log_begins_with_the_own_run(law, is_absolute, tmp_path):
+def test_the_log_has_only_the_own_run(law, is_absolute, tmp_path):
     (project := tmp_path / "project").mkdir()
     log = (tmp_path if is_absolute else project) / "log"
     name = json.dumps(str(log) if is_absolute else log.name)
@@ -62,4 +62,4 @@ def test_the_log_begins_with_the_own_run(law, is_absolute, tmp_path):
 
     statuses = [check["status"] for check in json.loads(done.stdout)["checks"]]
     assert statuses == ["pass", "pass"], done.stdout
-    assert log.read_text().splitlines()[:TICKS] == expected
+    assert log.read_text().splitlines() == expected

@@ -53,7 +53,7 @@ static int logged(int tick) {
   if (!log) {
     char mark[] = STARTS "/XXXXXX";
     FILE *state = fopen("state", "r");
-    if (fscanf(state, "%d", &starts) != 1 || mkstemp(mark) < 0) abort();
+    if (fscanf(state, "%d", &starts) != 1 || !mkdtemp(mark)) abort();
     state = freopen("state", "w", state);
     fprintf(state, "%d", starts + 1);
     fclose(state);
@@ -98,6 +98,7 @@ FALL = (
     'event = [{ at_s = 0.01, do = "unplug", joint = "knee" }]'
 )
 BIPED = 'extends = "biped"'
+STRESS = "stress robot.toml --workers 1 --runs 6 --only table --rows motor-off"
 RUN = "run robot.toml --twin --no-mcap --out first"
 
 
@@ -107,7 +108,6 @@ class Place(NamedTuple):
     action: str | Callable[[], object]
     robot: str = SHORT
     code: str = "c"
-    """C shows that the scratch copy is used, because only that protects its files."""
     has_run: bool = False
     """Whether the action includes one real run."""
     needs_recording: bool = False
@@ -135,6 +135,8 @@ PLACES = {
     "replay with learnt state": Place(
         "replay first --controllers .", code="learning", needs_recording=True, exit_code=1
     ),
+    "stress": Place(STRESS),
+    "stress of a Python law": Place(STRESS, code="python"),
     "tune": Place("tune robot.toml --gains damping", code="python"),
     "first ticks": Place("check robot.toml", code="step"),
     "sideways test": Place("check robot.toml", BIPED),
@@ -142,6 +144,7 @@ PLACES = {
     "tests of a rule": Place("new --tests robot.toml", code="rule"),
     "decmesh.run": Place(run_from_python, LATE_LOSS, has_run=True),
     "Scenario.check": Place(check_from_python, BIPED, "python"),
+    "Scenario.check of a C law": Place(check_from_python, BIPED),
 }
 WITHOUT_START = {
     "brake hint": Place(RUN, FALL, has_run=True, exit_code=3),
@@ -151,7 +154,7 @@ WITHOUT_START = {
     "deploy": Place("deploy robot.toml --to hosts", code="python"),
 }
 """These simulate or import, but construct no custom law beyond that of their run."""
-OWN_RUNS = {"board", "plant", "paper", "measure", "study", "stress", "conform"}
+OWN_RUNS = {"board", "plant", "paper", "measure", "study", "conform"}
 """The user asks these commands for runs, each of which writes its files, as `Robot.fork` does."""
 NO_RESTART = {
     *("status", "pause", "resume", "step", "pace", "stop", "cut", "heal", "loss", "delay"),

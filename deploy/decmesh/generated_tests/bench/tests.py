@@ -79,7 +79,7 @@ def unjudged(fixture: Fixture) -> Omission | None:
 
     if robot.scenario.rig.commands:  # Their processes are not started for this.
         return None
-    if not call_again(custom_law_gives_way, HOLD_TIMEOUT_S, robot.scenario)[0]:
+    if not call_again(custom_law_gives_way, robot.scenario, timeout_s=HOLD_TIMEOUT_S)[0]:
         return None
     return Omission(
         f"the bench tests of {fixture.joint}",

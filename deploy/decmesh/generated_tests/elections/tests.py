@@ -361,7 +361,7 @@ def _error_at_start(test: GeneratedFile, robot: WrittenScenario) -> str | None:
     except ScenarioError as error:
         return first_problem(error, robot)
     run, _note = call_again(
-        partial(evaluate, scenario, Policy()), trial_timeout_s(scenario), scenario
+        partial(evaluate, scenario, Policy()), scenario, timeout_s=trial_timeout_s(scenario)
     )
     if run is None:
         return HUNG

@@ -95,7 +95,8 @@ def test_an_exit_counts_only_in_a_copy_that_reproduces_the_run(folder, run, offs
         return "real" if Path.cwd() == folder else os._exit(1)
 
     reproduction = Reproduction(run, lambda: shifted(run, offset_rad))
-    assert call_again(work, 600, run.scenario, reproduction) == (result, None)
+    found = call_again(work, run.scenario, timeout_s=600, counts=reproduction.holds)
+    assert found == (result, None)
 
 
 def test_one_place_has_the_first_and_latest_version_of_changed_files(folder, notes):
@@ -175,7 +176,7 @@ def test_a_launcher_never_sees_a_copy_of_an_installed_project(folder, is_editabl
     monkeypatch.setattr("decmesh.metrics.judging.custom_repeat._programs", lambda _: [((), folder)])
     monkeypatch.setattr("decmesh.metrics.judging.custom_repeat.may_install", lambda *_: True)
     monkeypatch.setattr("decmesh.metrics.judging.custom_repeat.is_installed", lambda _: is_editable)
-    assert (call_again(Path.cwd, 600, load("paper"))[0] == folder) == is_editable
+    assert (call_again(Path.cwd, load("paper"), timeout_s=600)[0] == folder) == is_editable
 
 
 def test_a_repeat_waits_until_a_seed_from_the_clock_differs(monkeypatch):
