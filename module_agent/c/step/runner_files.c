@@ -3,14 +3,15 @@
  * 1. The runner's definitions of these functions precede the C library's, also for C++ streams.
  *    Without DECMESH_COPIES, as in a real run, each only calls the next function of its name.
  * 2. Before its first change, a file is copied to that folder. From then on, its path leads to the
- *    copy. New files are created there too. No original is touched, so a kill loses nothing.
+ *    copy. New files are created there too. No original is touched, so a kill loses nothing. A
+ *    symbolic link has a copy of its own.
  * 3. Devices, sockets and the scratch copy DECMESH_SCRATCH are used as they are.
  * 4. With a scratch copy, a FIFO becomes a plain file, and `system` and a writing `popen` start
  *    nothing. Code that needs them does not reproduce its run, and gets the real folder.
  *
  * This needs the flat symbol lookup of Linux. It reaches no other program and no raw system call.
  * Preloading it would break healthy JSON programs: they execute files that they have just built,
- * bind sockets in new folders, replace links, or have a sanitizer that must be loaded first.
+ * bind sockets in new folders, or have a sanitizer that must be loaded first.
  */
 #define _GNU_SOURCE
 #undef _FILE_OFFSET_BITS /* With these, the headers rename or define the functions. */
@@ -42,7 +43,7 @@
   X(lstat##bits) X(mkstemp##bits)
 #define OTHERS(X) \
   X(access) X(chdir) X(remove) X(unlink) X(unlinkat) X(rmdir) X(rename) X(renameat) X(renameat2) \
-  X(mkdir) X(chmod) X(system) X(popen)
+  X(mkdir) X(chmod) X(symlink) X(symlinkat) X(readlink) X(link) X(system) X(popen)
 #define EACH_FUNCTION(X) SIZED(X, ) SIZED(X, 64) OTHERS(X)
 // clang-format on
 #define DECLARE(function) static void *next_##function;
@@ -66,19 +67,52 @@ __attribute__((constructor)) static void prepare(void) {
 
 #define REAL(function) (prepare(), (__typeof__(function) *)next_##function)
 /* A real run allocates no buffer, because a thread's stack can be small. */
-#define PATH_AT(folder, path, changes)                                                             \
-  (prepare(), copies ? redirected(folder, path, changes, alloca(PATH_MAX)) : (path))
-#define PATH(path, changes) PATH_AT(AT_FDCWD, path, changes)
+#define PATH_AT(folder, path, use)                                                                 \
+  (prepare(), copies ? redirected(folder, path, use, alloca(PATH_MAX)) : (path))
+#define PATH(path, use) PATH_AT(AT_FDCWD, path, use)
 #define PRINT(buffer, ...) (snprintf(buffer, PATH_MAX, __VA_ARGS__) < PATH_MAX)
 
-/* Like realpath, but the end of the path need not exist. */
-static int resolve(const char *path, char *real) {
+/* The use of a path: whether a call changes it, and whether it means a final link itself. */
+enum { READ = 0, CHANGE = 1, READ_ENTRY = 2, CHANGE_ENTRY = CHANGE | READ_ENTRY };
+enum { LINKS_MAX = 8 };
+
+/* Each changed path has a folder, which stays if its copy is removed. Returns whether it exists. */
+static int has_copy(const char *real, char *place, char *copy) {
+  uint64_t hash = UINT64_C(14695981039346656037); /* FNV-1a */
+  for (const char *each = real; *each; each++)
+    hash = (hash ^ (unsigned char)*each) * UINT64_C(1099511628211);
+  if (!PRINT(place, "%s/%jx", copies, (uintmax_t)hash) || !PRINT(copy, "%s/copy", place))
+    *place = *copy = 0; /* No call accepts the empty path. */
+  return REAL(access)(place, F_OK) == 0;
+}
+
+static int read_link(const char *path, char *target) {
+  ssize_t size = REAL(readlink)(path, target, PATH_MAX - 1);
+  target[size < 0 ? 0 : size] = 0;
+  return size > 0;
+}
+
+/* Like realpath, but the end of the path need not exist. Counts the links of the repeat that it
+ * follows. Within a path that exists, only the original links are followed. */
+static int resolve(const char *path, int follows, char *real, int *links) {
   char start[PATH_MAX], end[PATH_MAX], parent[PATH_MAX];
-  if (realpath(path, real))
+  if (!PRINT(start, "%s", path) || !PRINT(end, "%s", path))
+    return 0;
+  const char *folder = dirname(start), *name = basename(end);
+  if ((!strcmp(name, "/") || !strcmp(name, ".") || !strcmp(name, "..")) && realpath(path, real))
     return 1;
-  const char *folder = PRINT(start, "%s", path) && PRINT(end, "%s", path) ? dirname(start) : path;
-  return strcmp(folder, path) != 0 && resolve(folder, parent) &&
-         PRINT(real, "%s/%s", parent, basename(end));
+  if (!strcmp(folder, path) || !(realpath(folder, parent) || resolve(folder, 1, parent, links)))
+    return 0;
+  if (!PRINT(real, "%s/%s", parent[1] ? parent : "", name))
+    return 0;
+  if (!follows)
+    return 1;
+  if (!has_copy(real, start, end))
+    return !realpath(real, start) || PRINT(real, "%s", start);
+  if (!read_link(end, start))
+    return 1;
+  return ++*links <= LINKS_MAX && PRINT(end, "%s/%s", *start == '/' ? "" : parent, start) &&
+         resolve(end, 1, real, links);
 }
 
 static int is_below(const char *real, const char *folder) {
@@ -107,58 +141,55 @@ static mode_t folder_type(const char *real) {
                                                                           : 0;
 }
 
-/* Returns the path to use. Each changed path has a folder, which stays if its copy is removed. */
-static const char *path_to_use(int folder, const char *path, int changes, char *copy) {
+static void make_copy(const char *real, const char *copy, mode_t mode) {
+  char target[PATH_MAX];
+  if (S_ISDIR(mode))
+    REAL(mkdir)(copy, 0700);
+  else if (S_ISLNK(mode) && read_link(real, target))
+    REAL(symlink)(target, copy);
+  else
+    copy_file(S_ISREG(mode) ? real : "/dev/null", copy, mode);
+}
+
+/* Returns `path`, or another one in the buffer `copy`. */
+static const char *path_to_use(int folder, const char *path, int use, char *copy) {
   if (!path || !*path)
     return path;
   char whole[PATH_MAX], real[PATH_MAX], place[PATH_MAX];
-  int is_relative = folder != AT_FDCWD && *path != '/';
+  int is_relative = folder != AT_FDCWD && *path != '/', follows = !(use & READ_ENTRY), links = 0;
   if (is_relative && !PRINT(whole, "/proc/self/fd/%d/%s", folder, path))
     return "";
-  if (!resolve(is_relative ? whole : path, real))
-    return changes ? "" : path; /* No call accepts the empty path. */
+  if (!resolve(is_relative ? whole : path, follows, real, &links))
+    return use & CHANGE ? "" : path;
   struct stat status;
-  mode_t type = fstatat(folder, path, &status, 0) == 0 ? status.st_mode & S_IFMT : 0;
-  int is_data = !type || (status.st_nlink && (type == S_IFREG || type == S_IFDIR));
-  if (is_below(real, copies) || (is_data ? is_below(real, scratch) : !(type == S_IFIFO && scratch)))
-    return path;
-  uint64_t hash = UINT64_C(14695981039346656037); /* FNV-1a */
-  for (const char *each = real; *each; each++)
-    hash = (hash ^ (unsigned char)*each) * UINT64_C(1099511628211);
-  if (!PRINT(place, "%s/%jx", copies, (uintmax_t)hash) || !PRINT(copy, "%s/copy", place))
-    return "";
-  if (!changes)
-    return REAL(access)(place, F_OK) == 0 ? copy : path;
+  int exists =
+      fstatat(folder, links ? real : path, &status, follows ? 0 : AT_SYMLINK_NOFOLLOW) == 0;
+  mode_t type = exists ? status.st_mode & S_IFMT : 0;
+  int is_data = !type || (status.st_nlink && (S_ISREG(type) || S_ISDIR(type) || S_ISLNK(type)));
+  int is_spared =
+      is_below(real, copies) || (is_data ? is_below(real, scratch) : !(S_ISFIFO(type) && scratch));
+  if (!is_spared && has_copy(real, place, copy))
+    return copy;
+  if (is_spared || !(use & CHANGE))
+    return links ? strcpy(copy, real) : path;
   mode_t parent = type ? S_IFDIR : folder_type(real);
   if (parent != S_IFDIR)
     return parent ? path : ""; /* The call fails as in a real run. */
   REAL(mkdir)(copies, 0700);
-  if (REAL(mkdir)(place, 0700) == 0 && type) {
-    if (type == S_IFDIR)
-      REAL(mkdir)(copy, 0700);
-    else
-      copy_file(type == S_IFREG ? real : "/dev/null", copy, status.st_mode);
-  }
+  if (REAL(mkdir)(place, 0700) == 0 && type)
+    make_copy(real, copy, status.st_mode);
   return copy;
 }
 
-__attribute__((noinline)) static const char *redirected(int folder, const char *path, int changes,
+__attribute__((noinline)) static const char *redirected(int folder, const char *path, int use,
                                                         char *copy) {
   int callers_errno = errno;
-  path = path_to_use(folder, path, changes, copy);
+  path = path_to_use(folder, path, use, copy);
   errno = callers_errno;
   return path;
 }
 
 static int writes(const char *mode) { return *mode != 'r' || strchr(mode, '+'); }
-
-/* Returns whether a path is a symbolic link, which has no copy. A real run does not look. */
-static int is_link(const char *path) {
-  prepare();
-  int callers_errno = errno, result = copies && readlink(path, &(char){0}, 1) > 0;
-  errno = callers_errno;
-  return result;
-}
 
 static int is_unnamed(int flags) { return (flags & O_TMPFILE) == O_TMPFILE; }
 
@@ -189,7 +220,7 @@ static int changes_file(int flags) {
     return REAL(__openat##bits##_2)(folder, PATH_AT(folder, path, changes_file(flags)), flags);    \
   }                                                                                                \
   int creat##bits(const char *path, mode_t mode) {                                                 \
-    return REAL(creat##bits)(PATH(path, 1), mode);                                                 \
+    return REAL(creat##bits)(PATH(path, CHANGE), mode);                                            \
   }                                                                                                \
   FILE *fopen##bits(const char *path, const char *mode) {                                          \
     return REAL(fopen##bits)(PATH(path, writes(mode)), mode);                                      \
@@ -198,19 +229,19 @@ static int changes_file(int flags) {
     return REAL(freopen##bits)(PATH(path, writes(mode)), mode, file);                              \
   }                                                                                                \
   int truncate##bits(const char *path, off##bits##_t size) {                                       \
-    return REAL(truncate##bits)(PATH(path, 1), size);                                              \
+    return REAL(truncate##bits)(PATH(path, CHANGE), size);                                         \
   }                                                                                                \
   int stat##bits(const char *path, struct stat##bits *status) {                                    \
-    return REAL(stat##bits)(PATH(path, 0), status);                                                \
+    return REAL(stat##bits)(PATH(path, READ), status);                                             \
   }                                                                                                \
   int lstat##bits(const char *path, struct stat##bits *status) {                                   \
-    return REAL(lstat##bits)(is_link(path) ? path : PATH(path, 0), status);                        \
+    return REAL(lstat##bits)(PATH(path, READ_ENTRY), status);                                      \
   }                                                                                                \
   int mkstemp##bits(char *path) { return moved_to_copy(REAL(mkstemp##bits)(path), path); }
 
 /* The C library creates a temporary file without these functions. */
 static int moved_to_copy(int descriptor, const char *path) {
-  if (descriptor < 0 || PATH(path, 1) == path)
+  if (descriptor < 0 || PATH(path, CHANGE) == path)
     return descriptor;
   close(descriptor);
   REAL(unlink)(path);
@@ -222,26 +253,44 @@ DEFINE_FOR()
 DEFINE_FOR(64)
 #endif
 
-int access(const char *path, int mode) { return REAL(access)(PATH(path, 0), mode); }
-int chdir(const char *path) { return REAL(chdir)(PATH(path, 0)); }
-int chmod(const char *path, mode_t mode) { return REAL(chmod)(PATH(path, 1), mode); }
-int remove(const char *path) { return REAL(remove)(PATH(path, 1)); }
-int unlink(const char *path) { return REAL(unlink)(PATH(path, 1)); }
-int rmdir(const char *path) { return REAL(rmdir)(PATH(path, 1)); }
-int rename(const char *from, const char *to) { return REAL(rename)(PATH(from, 1), PATH(to, 1)); }
+int access(const char *path, int mode) { return REAL(access)(PATH(path, READ), mode); }
+int chdir(const char *path) { return REAL(chdir)(PATH(path, READ)); }
+int chmod(const char *path, mode_t mode) { return REAL(chmod)(PATH(path, CHANGE), mode); }
+int remove(const char *path) { return REAL(remove)(PATH(path, CHANGE_ENTRY)); }
+int unlink(const char *path) { return REAL(unlink)(PATH(path, CHANGE_ENTRY)); }
+int rmdir(const char *path) { return REAL(rmdir)(PATH(path, CHANGE_ENTRY)); }
+int rename(const char *from, const char *to) {
+  return REAL(rename)(PATH(from, CHANGE_ENTRY), PATH(to, CHANGE_ENTRY));
+}
 
 int unlinkat(int folder, const char *path, int flags) {
-  return REAL(unlinkat)(folder, PATH_AT(folder, path, 1), flags);
+  return REAL(unlinkat)(folder, PATH_AT(folder, path, CHANGE_ENTRY), flags);
 }
 
 int renameat(int from_folder, const char *from, int to_folder, const char *to) {
-  return REAL(renameat)(from_folder, PATH_AT(from_folder, from, 1), to_folder,
-                        PATH_AT(to_folder, to, 1));
+  return REAL(renameat)(from_folder, PATH_AT(from_folder, from, CHANGE_ENTRY), to_folder,
+                        PATH_AT(to_folder, to, CHANGE_ENTRY));
 }
 
 int renameat2(int from_folder, const char *from, int to_folder, const char *to, unsigned flags) {
-  return REAL(renameat2)(from_folder, PATH_AT(from_folder, from, 1), to_folder,
-                         PATH_AT(to_folder, to, 1), flags);
+  return REAL(renameat2)(from_folder, PATH_AT(from_folder, from, CHANGE_ENTRY), to_folder,
+                         PATH_AT(to_folder, to, CHANGE_ENTRY), flags);
+}
+
+int symlink(const char *target, const char *path) {
+  return REAL(symlink)(target, PATH(path, CHANGE_ENTRY));
+}
+
+int symlinkat(const char *target, int folder, const char *path) {
+  return REAL(symlinkat)(target, folder, PATH_AT(folder, path, CHANGE_ENTRY));
+}
+
+ssize_t readlink(const char *path, char *target, size_t size) {
+  return REAL(readlink)(PATH(path, READ_ENTRY), target, size);
+}
+
+int link(const char *from, const char *to) {
+  return REAL(link)(PATH(from, CHANGE_ENTRY), PATH(to, CHANGE_ENTRY));
 }
 
 static int is_absent(const char *path) {

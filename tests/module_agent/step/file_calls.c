@@ -1,5 +1,6 @@
 /* Calls each function of runner_files.c, and prints the results. The working folder must contain
- * the files `old` and `folder/old`. The output is the same in each such folder. */
+ * the files `old` and `folder/old`, and a link `latest` to that folder. The output is the same in
+ * each such folder. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -87,6 +88,28 @@ static void move_files(int folder) {
   CALL(remove("created"));
 }
 
+static void replace_links(int folder) {
+  char target[64] = "";
+  CALL(symlink("old", "latest"));
+  CALL(unlink("latest"));
+  CALL(access("folder", F_OK));
+  CALL(mkdir("today", 0755));
+  CALL(symlink("today", "latest"));
+  CALL(readlink("latest", target, sizeof target - 1));
+  puts(target);
+  print_to(fopen("today/log", "w"));
+  CALL(symlinkat("../old", folder, "link"));
+  CALL(rename("folder/link", "folder/moved"));
+  print_to(fopen("folder/moved", "a"));
+  CALL(link("old", "second"));
+  describe("old");
+  describe("second");
+  CALL(symlink("today", "fresh"));
+  describe("fresh/log");
+  CALL(symlink("loop", "loop"));
+  CALL(access("loop", F_OK) == 0 || (errno = 0));
+}
+
 static void change_folders(void) {
   CALL(mkdir("folder", 0755));
   CALL(mkdir("empty", 0755));
@@ -106,6 +129,7 @@ int main(void) {
   dlopen("absent.so", RTLD_NOW);
   open_files(folder);
   printf("dlerror is kept: %d\n", dlerror() != NULL);
+  replace_links(folder);
   move_files(folder);
   change_folders();
   CALL(system("exit 3"));

@@ -55,12 +55,13 @@ def user_folder(path):
     (path / "folder").mkdir(parents=True)
     for name in ("old", "folder/old"):
         (path / name).write_text("earlier\n")
+    (path / "latest").symlink_to("folder")
     return path
 
 
 def contents(folder):
     return {
-        path.relative_to(folder): (path.stat().st_mode, path.is_file() and path.read_bytes())
+        path.relative_to(folder): (path.lstat().st_mode, path.is_file() and path.read_bytes())
         for path in folder.rglob("*")
     }
 
