@@ -19,7 +19,7 @@ from decmesh.generated_tests.promises import (
     kept_promises,
 )
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.posture.indices import controlled_variables
+from decmesh.metrics.posture.indices import controlled_variables, reference_changes
 from decmesh.metrics.posture.lost_posture import FAR_RAD
 from decmesh.scenario.joint_terms import JointMeasure
 
@@ -39,10 +39,8 @@ class Motion(NamedTuple):
 
     standing_deg: float
     energy_j: float
-    variables: dict[str, str]
-    """The name of each joint's controlled variable."""
-    overshoots_deg: dict[str, float]
-    """By joint; 0 if it is undefined."""
+    moves: dict[str, tuple[str, float]]
+    """By joint, the measure of its travel between its first two references, and the value."""
     segments_deg: list[float]
     """At the end."""
     controlled_deg: dict[str, float]
@@ -58,11 +56,15 @@ def motion_of(analysis: RunAnalysis) -> Motion:
         each.name: degrees(each.values_rad[-1])
         for each in controlled_variables(run, analysis.samples)
     }
+    moves = {}
+    for board, joint in enumerate(joints):
+        if times_s := [round(time_s, 6) for time_s, _ in reference_changes(run, board)[:2]]:
+            name = str(JointMeasure(joint, "travel_deg", *times_s))
+            moves[joint] = name, analysis.measure(name) or 0.0
     return Motion(
         analysis.measure("standing_deg") or 0.0,
         analysis.measure("energy_j") or 0.0,
-        variables,
-        {joint: indices[name].overshoot_deg or 0.0 for joint, name in variables.items()},
+        moves,
         np.degrees(analysis.samples.orientations_rad[-1, : len(joints)]).tolist(),
         {joint: ends_deg[name] for joint, name in variables.items()},
     )
@@ -107,9 +109,7 @@ def _lean_limits(posture: Posture, leans_deg: Sequence[float]) -> Iterator[Limit
 def _move_limits(
     joint: str, size_deg: float, followed_deg: float, motions: Sequence[Motion]
 ) -> Iterator[Limit]:
-    """An overshoot counts from the first reference, so it measures how far the joint has moved."""
-    name = f"{motions[0].variables[joint]}_overshoot_deg"
-    reached_deg = [each.overshoots_deg[joint] for each in motions]
+    name, reached_deg = motions[0].moves[joint][0], [each.moves[joint][1] for each in motions]
     if min(reached_deg) > REACHED_SHARE * size_deg:
         if least_deg := MOVED_SHARE * min(size_deg, followed_deg, *reached_deg):
             least = _number(least_deg)
