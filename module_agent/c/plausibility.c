@@ -35,6 +35,7 @@ judge_t judge_of(const angle_sheet_t *sheet, double tick_s) {
     stillness_t stillness = {
         .tick_s = tick_s, .turn_rad = sheet->own_rate ? STUCK_RAD + error_rad : INFINITY,
         .witness_change = sheet->witness_change, .witness_leap = sheet->witness_leap_per_s * tick_s,
+        .only_confirms = sheet->witness_only_confirms,
         .exact = sheet->step_rad == 0.0, .next_tick = NO_TICK};
     judge_t judge = {.jump_rad = JUMP_RAD_S_MAX * tick_s, .stillness = stillness,
                      .leap_rad_s = INFINITY, .rad = NAN, .ticks = FOR_GOOD_TICKS, .room_rad = -1.0};
@@ -73,6 +74,7 @@ static bool is_stuck(stillness_t *still, int64_t tick, double rad_s, double witn
         still->accused_ticks = WINDOW_TICKS;
     }
     bool moved = still->exact && still->most - still->least > still->witness_change;
+    if (still->only_confirms && still->accused_ticks <= 0) moved = false;
     if (moved) still->accused_ticks = FOR_GOOD_TICKS;
     return still->accused_ticks > 0;
 }

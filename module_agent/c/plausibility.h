@@ -10,10 +10,12 @@ typedef struct { /* as the data sheet has them; all zero: exact */
     bool own_rate;                             /* It has a sensor of its own for the rate. */
     bool uneven;                               /* Readings are not exactly a tick apart. */
     double witness_change, witness_leap_per_s; /* how much one must change, and how fast it may */
+    bool witness_only_confirms; /* it needs the evidence of the rate */
 } angle_sheet_t;
 
 typedef struct { /* An angle that stays the same to the bit, and what others say meanwhile. */
     double tick_s, turn_rad, witness_change, witness_leap;
+    bool only_confirms;
     bool exact;
     int64_t next_tick, ticks, accused_ticks;
     double turned_rad, witness, way, least, most; /* how far the witness went, and extremes */

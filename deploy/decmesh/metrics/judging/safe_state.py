@@ -1,17 +1,13 @@
 """Boards that enter the safe state without an injected fault.
 
-This happens if a board's plausibility checks reject a working sensor. An exact encoder seems stuck
-whenever its joint stands still while the torque changes.
+This happens if a board's plausibility checks reject a working sensor.
 """
 
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-import numpy as np
-
 from decmesh.metrics.injected.fault_log import FaultLog
 from decmesh.metrics.injected.faults import FaultKind
-from decmesh.metrics.posture.joint_limits import on_stops
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_spans
 from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS
@@ -47,28 +43,6 @@ def safe_boards(run: Trajectory, boards: Sequence[int] | None = None) -> Iterato
             if (end - max(first, explained)) * run.tick_s >= (FINAL_SAFE_S if is_final else SAFE_S):
                 yield SafeBoard(joint, first * run.tick_s, None if is_final else end * run.tick_s)
                 break
-
-
-def standstill_cause(run: Trajectory, safe: SafeBoard) -> str | None:
-    """Name the part that held a joint still, if that made its exact encoder seem stuck."""
-    board, tick = run.joints.index(safe.joint), round(safe.from_s / run.tick_s)
-    settings, end = run.scenario.boards[board], tick - run.start_tick
-    if settings.sensors.encoder_step_rad or any(
-        fault.first_tick <= tick < fault.end_tick + _recovery_ticks(settings)
-        for fault in FaultLog(run).intervals
-        if fault.joint == safe.joint
-        and (fault.kind is not FaultKind.MOTOR or fault.mode == "jammed")
-    ):
-        return None
-    rejected_ticks = (HOLD_TICKS_MAX + 1) * (settings.ticks_per_period or 1)
-    first = max(end - settings.lumped_delay_ticks - rejected_ticks, 0)
-    angles_rad = run.angles_rad[first : end + 1, board]
-    still_rad = angles_rad[1:][np.diff(angles_rad) == 0.0]
-    if len(still_rad) < HOLD_TICKS_MAX:
-        return None
-    if np.any(on_stops(settings, still_rad)):
-        return "an end stop"
-    return "friction" if settings.friction_nm else None
 
 
 def _recovery_ticks(settings: BoardSettings) -> int:
