@@ -28,8 +28,6 @@ NO_REPLY = frozenset({"", "nan", "na", "n/a", "#n/a", "null", "none", "timeout",
 FLAGS = {"": "0", "false": "0", "no": "0", "true": "1", "yes": "1"}
 UNIX_TIME_S_MIN, UNIX_TIME_S_MAX, UNIX_STEP_S_MAX = 1e9, 4e9, 600.0
 """An uptime in microseconds or nanoseconds can look like Unix time, but its steps are longer."""
-FASTEST_MS_MIN, FASTEST_MS_MAX = 0.5, 100.0
-"""The fastest reply of an ordinary link is below this range in s, and above it in µs."""
 WHOLE_ROUND_TRIP_MIN = 10
 """Among whole numbers from this one on, 0 is not a rounded round trip."""
 TIME_S_MAX = 1e9
@@ -44,12 +42,6 @@ _ONE_WAY = re.compile("delay|latency|owd|one_?way")
 _PROBABILITY = re.compile("^loss$|prob|fraction|ratio")
 _MINUTES = re.compile(r"(\d{1,6}):([0-5]\d)([.,]\d+)?")
 _PERCENT = re.compile("%|percent|pct", re.IGNORECASE)
-_OTHER_UNIT = re.compile(
-    r"(?:delays?|latency|latencies|rtts?|trips?|units?)\W+(?:(?:are|is|in)\W+)*"
-    r"((?:micro|nano)?sec(?:onds?)?|[un\u00b5\u03bc]s(?:ec)?|s)\b",
-    re.IGNORECASE,
-)
-"""As in the comment `# latency in microseconds`."""
 
 
 def _with_units(*names: str) -> dict[str, float | None]:
@@ -85,8 +77,6 @@ def parse_csv_table(text: str, choice: DelayColumn) -> Trace:
     if choice.name is not None and column_key(choice.name) in keys:
         delay_keys = {column_key(choice.name): None}
     delay = _column(table, delay_keys, "delay_ms", "choose it with trace_column")
-    if choice.unit is None and keys[delay].rpartition("_")[2] not in UNITS_S:
-        _check_titles(text, table, delay)
     time = _column(table, TIMES.keys() - {keys[delay]}, "time_s", "rename the columns")
     unused = set(range(len(keys))) - {time, delay}
     check_one_host(table, unused)
@@ -129,17 +119,6 @@ def _unknown_header(text: str, choice: DelayColumn) -> TableError:
         f"the header {header} has no known delay column; set trace_column to its name, or rename"
         f" it rtt_ms for a round trip or delay_ms for one way; expected {expected}"
     )
-
-
-def _check_titles(text: str, table: NumberTable, delay: int) -> None:
-    """Reject a delay that would be read as milliseconds, although a title names another unit."""
-    titles = text.split("\n", table.rows[0].line)[: table.rows[0].line - 2]
-    found = _OTHER_UNIT.search("\n".join(titles))
-    if found and not DELAYS.get(column_key(table.names[delay])):
-        raise TableError(
-            f"{table.names[delay]!r} has no unit, but a line above it names {found[1]!r}; add the"
-            " unit to the column's name, or set trace_unit"
-        )
 
 
 def _with_unit_row(table: NumberTable) -> NumberTable:
@@ -236,11 +215,7 @@ def _delays_ms(
     replies = {row: value for row, value in enumerate(values) if cells[row] and row not in failed}
     levels = sorted(set(replies.values()) - {0.0})
     unit_s = UNITS_S.get(choice.unit or key.rpartition("_")[2]) or DELAYS.get(key)
-    if (
-        not unit_s
-        and levels
-        and not (FASTEST_MS_MIN <= levels[0] < FASTEST_MS_MAX and levels[-1] > 1)
-    ):
+    if levels and not unit_s:
         raise TableError(
             f"the unit of {name!r} is ambiguous; name it {key}_ms or {key}_s, or set trace_unit"
         )
