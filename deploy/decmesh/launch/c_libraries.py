@@ -14,6 +14,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from module_agent.custom.private_libraries import COPY_PREFIX
+
 SYSTEM_FOLDERS = "/lib", "/lib64", "/usr/lib", "/usr/lib64", "/System"
 PACKAGE_FOLDERS = frozenset({"site-packages", "dist-packages"})
 Listener = Callable[[Path], object]
@@ -56,7 +58,8 @@ def _user_library(name: str | bytes | None) -> Path | None:
     """Return None for an installed library, and for a name that the system's loader looks up."""
     if name is None or os.sep not in (text := os.fsdecode(name)) or not os.access(text, os.F_OK):
         return None
-    path = Path(text).absolute()
+    if (path := Path(text).absolute()).name.startswith(COPY_PREFIX):
+        return None
     installed = *SYSTEM_FOLDERS, f"{sys.prefix}/lib", f"{sys.base_prefix}/lib"
     if PACKAGE_FOLDERS.intersection(path.parts) or any(map(path.is_relative_to, installed)):
         return None
