@@ -1,7 +1,8 @@
 """The torque limit of each joint: the most that MuJoCo's actuators apply to it at rest.
 
 The ranges of force are multiplied by the moment arms of one pose, added, and clamped to the
-joint's own range. A scenario has one limit for both directions, which is the larger one.
+joint's own range. A scenario has one limit for both directions, which is the smaller one,
+so that the model has no torque that the robot lacks. A motor for one direction keeps its limit.
 """
 
 from collections.abc import Iterator, Sequence
@@ -169,7 +170,9 @@ def _joint_range(model: Any, joint: int) -> Span:
 
 
 def _limit_nm(torque_nm: Span) -> float | None:
-    return torque_nm.magnitude if torque_nm.magnitude < UNLIMITED_NM else None
+    weaker_nm = min(-torque_nm.low, torque_nm.high)
+    limit_nm = weaker_nm if weaker_nm > 0.0 else torque_nm.magnitude
+    return limit_nm if limit_nm < UNLIMITED_NM else None
 
 
 def _asymmetry(torque_nm: Span) -> tuple[tuple[str, str], ...]:
@@ -177,7 +180,7 @@ def _asymmetry(torque_nm: Span) -> tuple[tuple[str, str], ...]:
     if isclose(-low_nm, high_nm, rel_tol=SAME_SHARE):
         return ()
     statement = (
-        "the torque differs between the directions, and the larger applies to both; lower"
-        " torque_limit_nm to test the weaker one"
+        "the torque differs between the directions, and the smaller applies to both; raise"
+        " torque_limit_nm to test the stronger one"
     )
     return ((statement, f"{torque_nm.low + 0.0:.3g} to {torque_nm.high + 0.0:.3g} N m"),)
