@@ -5,6 +5,7 @@ import pytest
 import decmesh
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
+from decmesh.scenario.bus_forecast import bus_forecast
 from decmesh.scenario.load import load
 from protocol.robot.scenario import ScenarioError
 
@@ -81,3 +82,45 @@ def test_a_quorum_that_does_not_fit_gets_fixes_that_load(name, setting, message,
         load(name, settings)
     for fix in fixes:
         load(name, [*settings, fix])
+
+
+GOSSIP_QUORUM = ["election.protocol=quorum", "election.timer=gossip"]
+
+
+@pytest.mark.parametrize(("name", "settings"), [("paper", [AUTO]), ("paper", []), ("chain", [])])
+def test_disabled_elections_get_the_rounds_of_enabled_ones(name, settings):
+    enabled, disabled = (
+        load(name, [*GOSSIP_QUORUM, *settings, f"election.enabled={value}"]).election.rounds
+        for value in ("true", "false")
+    )
+    assert disabled == enabled
+
+
+def test_disabled_elections_need_not_have_enough_rounds():
+    settings = ["election.rounds=16", "election.enabled=false", "run.duration_s=0.05"]
+    assert not RunAnalysis(simulated(load("paper", [*GOSSIP_QUORUM, *settings]))).summary["papers"]
+
+
+def test_a_chain_counts_the_bus_and_rejects_a_period_that_is_too_short():
+    chain = ["body.modules=6", "bus.kind=can-fd", "bus.every_ticks=3", "run.link_frame=compact"]
+    with pytest.raises(ScenarioError, match=r"18 rounds.*0\.019"):
+        load("chain", [*chain, "election.period_s=0.01"])
+    assert load("chain", [*chain, "election.period_s=0.019"]).election.rounds == 18
+
+
+@pytest.mark.parametrize(
+    ("protocol", "exceeds_interval"), [("max-consensus", False), ("quorum", True)]
+)
+def test_gossip_allows_for_the_delay_of_the_bus(protocol, exceeds_interval):
+    gossip = [
+        AUTO,
+        "election.timer=gossip",
+        f"election.protocol={protocol}",
+        "election.period_s=0.2",
+    ]
+    scenario = load("can-fd", [*gossip, "bus.every_ticks=3"])
+    hop_ticks = max(each.late_ticks for each in bus_forecast(scenario).links) + 1
+    assert (hop_ticks > 3) == exceeds_interval
+    assert scenario.election.rounds == scenario.election.active_protocol.rounds_needed(
+        2 * hop_ticks
+    )

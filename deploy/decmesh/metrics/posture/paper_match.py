@@ -7,7 +7,7 @@ from msgspec import structs
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE
 from protocol.robot.events import Admission, Plug, Ready, Sides
-from protocol.robot.scenario import Scenario, digest_input
+from protocol.robot.scenario import ConflictError, Scenario, digest_input
 
 PAPERS_SHA256 = {
     "paper": "8a1776d313c33bcc98b0ae7e2b5311eff96bb8fd300b66b12d89384ef852f6c8",
@@ -36,8 +36,9 @@ def is_paper_experiment(trajectory: Trajectory) -> bool:
     """Return whether a run is the paper's complete experiment, with either controller."""
     complete = trajectory.ending == COMPLETE and trajectory.ticks == trajectory.scenario.run.ticks
     only_start_up = all(isinstance(event, START_UP_EVENTS) for _tick, event in trajectory.events)
-    return (
-        complete
-        and only_start_up
-        and experiment_sha256(trajectory.scenario) in PAPERS_SHA256.values()
-    )
+    if not (complete and only_start_up):
+        return False
+    try:
+        return experiment_sha256(trajectory.scenario) in PAPERS_SHA256.values()
+    except ConflictError:  # Its elections are disabled, and could not be enabled.
+        return False
