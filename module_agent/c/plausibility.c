@@ -73,8 +73,8 @@ static bool is_stuck(stillness_t *still, int64_t tick, double rad_s, double witn
     if (fabs(still->turned_rad) > still->turn_rad && still->accused_ticks < WINDOW_TICKS) {
         still->accused_ticks = WINDOW_TICKS;
     }
-    bool moved = still->exact && still->most - still->least > still->witness_change;
-    if (still->only_confirms && still->accused_ticks <= 0) moved = false;
+    bool is_evidence = still->only_confirms ? still->accused_ticks > 0 : still->exact;
+    bool moved = is_evidence && still->most - still->least > still->witness_change;
     if (moved) still->accused_ticks = FOR_GOOD_TICKS;
     return still->accused_ticks > 0;
 }

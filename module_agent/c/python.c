@@ -141,6 +141,13 @@ static PyObject *core_drawn(PyObject *self, PyObject *none) {
     return told;
 }
 
+/* For the reader of a stored run: see `decmesh.upgrade.earlier_rules`. */
+static PyObject *core_use_first_encoder_check(PyObject *self, PyObject *none) {
+    (void)none;
+    ((core_t *)self)->board.sensing.joint.stillness.only_confirms = false;
+    Py_RETURN_NONE;
+}
+
 static int64_t *counts_of(core_t *core, PyObject *number) {
     long link = PyLong_AsLong(number);
     if (link == -1 && !PyErr_Occurred()) return core->board.refused;
@@ -203,6 +210,7 @@ static PyMethodDef METHODS[] = {
     {"play", core_play, METH_NOARGS, NULL},
     {"take_interruption", core_take_interruption, METH_NOARGS, NULL},
     {"drawn", core_drawn, METH_NOARGS, NULL},
+    {"use_first_encoder_check", core_use_first_encoder_check, METH_NOARGS, NULL},
     {"_refused", core_refused, METH_O, NULL},
     {"_refuse", FAST(core_refuse), METH_FASTCALL, NULL},
     {0},

@@ -16,10 +16,12 @@ from decmesh.recording.reading import read_recording
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.uses import CHECK
-from decmesh.upgrade.origin import CHANGED_RULES
+from decmesh.upgrade.origin import CHANGED_RULES, ENCODER_FIX
 from decmesh.upgrade.scenario_files import EFFECT
+from module_agent.backend import BACKEND_VARIABLE
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import canonical, with_current_rules
+from protocol.robot.states import State
 from tests.commands import decmesh
 from tests.compatibility.test_recordings import STORED, assert_replays
 
@@ -28,6 +30,7 @@ pytestmark = pytest.mark.slow
 needs_mujoco = pytest.mark.skipif(not find_spec("mujoco"), reason="needs the extra mujoco")
 FOLDER = STORED / "0905a8b"
 FAILING = FOLDER / "without-roll.spool"
+FRICTION = STORED / "0a52a22" / "friction.spool"
 SPOOLS = [
     *(pytest.param(FOLDER / f"version-{rules}.spool", id=str(rules)) for rules in (1, 2, 3)),
     pytest.param(FOLDER / "holder-gyroscope.spool", id="holder", marks=needs_mujoco),
@@ -138,3 +141,18 @@ def test_a_written_file_never_states_the_rules(name, tmp_path):
     changed = Scenario(source, {"failsafe.rules": 3, "run.seed": 7})
     for index, scenario in enumerate((changed, Scenario(name, {"failsafe.rules": 3}))):
         assert "rules =" not in Path(scenario.save(tmp_path / f"{index}.toml")).read_text()
+
+
+@pytest.mark.parametrize("backend", ["c", "python"])
+def test_a_run_whose_held_encoder_seemed_stuck_opens_whole(backend, tmp_path, monkeypatch):
+    monkeypatch.setenv(BACKEND_VARIABLE, backend)
+    assert State.SAFE in read_recording(FRICTION).trajectory.state
+    assert_replays(FRICTION)
+    assert "cannot regenerate" not in succeeded("recover", FRICTION, "--out", tmp_path).stderr
+    assert_replays(tmp_path)
+
+
+def test_save_names_the_change_of_the_encoder_check(tmp_path):
+    done = decmesh("save", FRICTION, "--out", tmp_path / "saved.toml")
+    assert done.returncode == ExitCode.FAILED
+    assert ENCODER_FIX.description in done.stderr

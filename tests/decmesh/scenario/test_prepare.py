@@ -16,7 +16,6 @@ USES = {name: use for name, use in vars(uses).items() if isinstance(use, uses.Us
 SHORT = "run.duration_s=0.1"
 EVIDENCE = {
     "overrun of hip": "board.hip.clock.overrun_at_s=[5]",
-    "exact encoder": "board.hip.passive.friction_nm=0.1",
     "outlasts the run": 'event=[{at_s=0.05,do="cut",link="knee-hip",duration_s=1}]',
 }
 

@@ -1,14 +1,13 @@
 """Warnings about joints without drive that neither a fault nor a fall reveals."""
 
-import re
 from dataclasses import replace
 
 import pytest
 
 import decmesh
-from decmesh.metrics.judging.safe_state import SafeBoard, safe_boards, standstill_cause
-from decmesh.scenario.load import load
-from decmesh.scenario.messages.encoder_notes import encoder_notes
+from decmesh.metrics.judging.safe_state import safe_boards
+from decmesh.metrics.judging.verdicts import verdicts as run_verdicts
+from decmesh.metrics.run_metrics import RunMetrics
 from protocol.robot.states import State
 
 WIDE_FOOT = {"board.0.foot.ahead_m": 0.5, "board.0.foot.behind_m": 0.5}
@@ -20,78 +19,12 @@ def verdicts(duration_s, events, **settings):
 
 
 def test_a_board_that_rejects_a_working_sensor_is_reported():
-    """On its end stop the hip's angle stands still, so the board takes its encoder for stuck."""
-    bow = [{"at_s": 1.0, "do": "reference", "joint": "hip", "reference_deg": 47.0}]
-    assert ("safe-state", "hip") in verdicts(3.0, bow, **{"board.hip.stops.high_deg": 55.0})
-    assert verdicts(3.0, bow) == set()
-
-
-HELD_KNEE = {
-    **{f"board.{i}.initial_deg": deg for i, deg in enumerate((-2.0, -2.0, 5.0))},
-    "board.knee.passive.friction_nm": 5.0,
-    "run.duration_s": 2.0,
-}
-ON_STOP = {
-    "event": [{"at_s": 1.0, "do": "reference", "joint": "hip", "reference_deg": 47.0}],
-    "board.hip.stops.high_deg": 55.0,
-    "run.duration_s": 3.0,
-}
-
-
-def safe_messages(result):
-    return [verdict.message for verdict in result.verdicts if verdict.kind == "safe-state"]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("settings", "cause"),
-    [
-        (HELD_KNEE, "friction"),
-        (HELD_KNEE | {"board.knee.sensors.joint_rate": "encoder"}, "friction"),
-        (ON_STOP, "end stop"),
-    ],
-)
-def test_the_advice_on_a_joint_that_stands_still_ends_the_safe_state(settings, cause):
-    (message,) = safe_messages(decmesh.run("paper", set=settings))
-    assert cause in message
-    key, bits = re.search(r"set (\S+encoder_bits), e.g. to (\d+)", message).groups()
-    assert safe_messages(decmesh.run("paper", set=settings | {key: int(bits)})) == []
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "event",
-    [
-        {"do": "sensor", "sensor": "encoder", "fault": "stuck", "duration_s": 0.3},
-        {"do": "motor", "fault": "jammed"},
-    ],
-    ids=["stuck encoder", "jammed motor"],
-)
-def test_friction_is_not_blamed_for_the_effect_of_an_injected_fault(event):
-    run = decmesh.run("paper", set=HELD_KNEE | {"event": [event | {"at_s": 1.1, "joint": "knee"}]})
-    assert State.SAFE in run.ticks.state[:, 1]
-    assert standstill_cause(run.ticks, SafeBoard("knee", 1.3, None)) is None
-
-
-def test_friction_is_not_blamed_while_the_joint_moves():
-    run = decmesh.run(
-        "paper", set=HELD_KNEE | {"run.duration_s": 0.3, "board.knee.initial_deg": -20}
-    )
-    assert standstill_cause(run.ticks, SafeBoard("knee", 0.2, None)) is None
-
-
-@pytest.mark.parametrize(
-    ("setting", "has_note"),
-    [
-        ("run.seed=1", True),
-        ("board.knee.sensors.encoder_bits=20", False),
-        ("run.engine=mujoco", False),
-    ],
-)
-def test_only_an_exact_encoder_that_friction_can_hold_gets_a_note(setting, has_note):
-    scenario = load("paper", ["board.knee.passive.friction_nm=5", setting])
-    assert bool(encoder_notes(scenario)) == has_note
-    assert encoder_notes(load("paper")) == []
+    run = decmesh.run("paper", set={"run.duration_s": 1.0}).ticks
+    state = run.state.copy()
+    state[200:800, 2] = State.SAFE
+    (verdict,) = run_verdicts(RunMetrics(replace(run, state=state)))
+    assert (verdict.kind, verdict.joint) == ("safe-state", "hip")
+    assert "although no injected fault was active" in verdict.message
 
 
 @pytest.mark.parametrize("duration", [{}, {"duration_s": 0.7}], ids=["permanent", "timed"])

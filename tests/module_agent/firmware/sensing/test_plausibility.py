@@ -277,6 +277,18 @@ def test_glitching_cross_check_does_not_flag_a_constant_angle(
     assert set(verdicts(still, len(torques), spec, torques.__getitem__)) == {FINE}
 
 
+@pytest.mark.parametrize("step_rad", [0.0, STEP_14_BITS_RAD])
+def test_confirming_cross_check_needs_the_rate_and_makes_its_evidence_last(step_rad: float) -> None:
+    def torque(tick: int) -> float:
+        return 0.05 * min(tick, 100)
+
+    spec, ticks = AngleSpec(step_rad, cross_check_only_confirms=True), 3 * WINDOW_TICKS
+    assert set(verdicts(still, ticks, spec, torque)) == {FINE}
+    turning = broken(still, 20, 40, lambda _: (0.2, 0.05))
+    assert set(verdicts(turning, ticks, spec, torque)[40:]) == {ReadingVerdict.STUCK}
+    assert verdicts(turning, ticks, spec, lambda _: 0.0)[-1] is FINE
+
+
 def test_cross_check_counts_again_once_it_is_steady() -> None:
     spec = AngleSpec(cross_check_jump_per_s=JUMP_NM / TICK_S)
     torque = {tick: 900.0 * (-1) ** tick for tick in range(50, 70)}
