@@ -31,6 +31,7 @@ def test_stored_and_new_runs_replay_with_their_own_gains(tmp_path):
         "event.0.at_s=0.02",
         "run.duration_s=0.06",
         "run.arithmetic=portable",
+        "board.*.servo.gravity_weight=0.3",  # As in the stored run.
         "board.ankle.controller=relative_gains:Law",
     )
     options = [word for setting in settings for word in ("--set", setting)]

@@ -21,7 +21,7 @@ UNSTABLE = "board.ankle.servo.ki_per_s=3"
         ("paper", [], False),
         ("can-fd", [], False),
         ("paper", [UNSTABLE], True),
-        ("backpack", ["board.knee.servo.kd_s=0.075"], True),
+        ("backpack", ["board.*.servo.gravity_weight=0.3"], True),
         ("biped", ["body.board.left_ankle.servo.ki_per_s=3"], True),
     ],
 )

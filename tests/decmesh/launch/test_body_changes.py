@@ -78,7 +78,7 @@ def test_adapted_gains_hold_a_load_that_fixed_gains_cannot() -> None:
     ]
     leans_deg = []
     for settings in ([], fixed):
-        run = simulated(backpack(*settings))
+        run = simulated(backpack("board.*.servo.gravity_weight=0.3", *settings))
         assert np.degrees(np.abs(run.orientations_rad[:LOAD_TICK]).max()) < 5.0
         leans_deg.append(np.degrees(np.abs(run.orientations_rad[LOAD_TICK:]).max()))
     assert leans_deg[0] < 5.0

@@ -25,6 +25,8 @@ RELEASED_DIGESTS = {
     "two-arms": "217c8a3d0681961f",
     "wireless": "a18d9d6da0b2a115",
 }
+RELEASED_SETTINGS = {"backpack": ["board.*.servo.gravity_weight=0.3", "board.knee.servo.kd_s=0.09"]}
+"""The values with which a scenario was released, if its file has changed since."""
 
 
 class Event(msgspec.Struct, array_like=True, tag="event"):
@@ -56,7 +58,8 @@ def test_only_added_keys_are_omitted_at_their_default(given, expected):
 
 @pytest.mark.parametrize("name", RELEASED_DIGESTS)
 def test_released_digests_are_unchanged(name):
-    assert load(name).digest.hex()[:16] == RELEASED_DIGESTS[name], "mark new keys as ADDED"
+    digest = load(name, RELEASED_SETTINGS.get(name, [])).digest
+    assert digest.hex()[:16] == RELEASED_DIGESTS[name], "mark new keys as ADDED"
 
 
 def test_arithmetic_counts_unless_it_is_the_default():

@@ -32,8 +32,9 @@ def test_fading_turns_pass_after_any_duration(body, duration_s):
 
 @pytest.mark.parametrize("duration_s", [6, 12, 30])
 def test_a_lightly_damped_backpack_fails_after_any_duration(duration_s):
+    light = "board.knee.servo.kd_s=0.075", "board.*.servo.gravity_weight=0.3"
     analysis = RunAnalysis(
-        run("backpack", "board.knee.servo.kd_s=0.075", f"run.duration_s={duration_s}"),
+        run("backpack", *light, f"run.duration_s={duration_s}"),
         follow_up=FollowUpPolicy.TEST,
     )
     assert analysis.status == "fail"
@@ -61,7 +62,8 @@ def test_the_runs_of_a_stress_test_are_decided_too(body, tmp_path):
     turns = {"run.seed": 43, "link": [{"loss": 0.05}], "run.duration_s": 8.5}
     decmesh.stress(decmesh.Scenario(body, turns), out=tmp_path / "turns", **options)
     assert not (tmp_path / "turns/findings").exists()
-    loaded = decmesh.Scenario("backpack", {"run.duration_s": 12.0, "board.knee.servo.kd_s": 0.075})
+    light = {"board.knee.servo.kd_s": 0.075, "board.*.servo.gravity_weight": 0.3}
+    loaded = decmesh.Scenario("backpack", {"run.duration_s": 12.0, **light})
     decmesh.stress(loaded, out=tmp_path / "backpack", **options)
     assert (tmp_path / "backpack/findings/no-fault.toml").exists()
 

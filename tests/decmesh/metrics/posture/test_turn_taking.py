@@ -86,4 +86,5 @@ def test_a_run_that_ends_too_soon_has_chatter_until_a_known_tick(until_s):
 def test_the_swing_under_a_backpack_is_chatter(seed, mass_kg, loss):
     event = LOAD.format(5.0, "load", mass_kg)
     settings = f"run.seed={seed}", f"link=[{{loss={loss}}}]", f"event=[{event}]"
-    assert chatter(run("backpack", "board.knee.servo.kd_s=0.075", "run.duration_s=30", *settings))
+    gains = "board.knee.servo.kd_s=0.075", "board.*.servo.gravity_weight=0.3"
+    assert chatter(run("backpack", *gains, "run.duration_s=30", *settings))
