@@ -40,17 +40,20 @@ from protocol.robot.scenario import Scenario, ScenarioError
 REMEDIES_MAX = 7
 """Each costs a trial run."""
 Show = Callable[[str], object]
+Trial = Callable[[], list[Reason]]
+"""Returns the `trial_problems` of the unchanged robot, which it simulates only once."""
 
 
-def with_remedy(scenario: Scenario, leg: LegStability, apply: Apply, show: Show) -> Stability:
+def with_remedy(
+    scenario: Scenario, leg: LegStability, apply: Apply, trial: Trial, show: Show
+) -> Stability:
     """Complete the linear verdicts of `leg`. `show` receives the name of each step."""
-    if (obstacle := trial_obstacle(scenario)) is None:
-        return _TrialSearch(scenario, leg, apply, show).run()
+    if trial_obstacle(scenario) is None:
+        return _TrialSearch(scenario, leg, apply, trial, show).run()
     result, advice = leg.result, _expected_remedy(scenario, leg, apply)
     if result.stable_with_elections and lasting_delays(scenario) and waiting_overrides(scenario):
         result = decided(result, stable=None, basis=f"after a delay event, {LATE_SAMPLES}")
-    is_open = advice or late_ticks(scenario)
-    return result._replace(advice=advice, unconfirmed=obstacle if is_open else None)
+    return result._replace(advice=advice)
 
 
 def _expected_remedy(scenario: Scenario, leg: LegStability, apply: Apply) -> Overrides:
@@ -81,8 +84,11 @@ def _model(scenario: Scenario) -> Scenario:
 
 
 class _TrialSearch:
-    def __init__(self, scenario: Scenario, leg: LegStability, apply: Apply, show: Show) -> None:
+    def __init__(
+        self, scenario: Scenario, leg: LegStability, apply: Apply, trial: Trial, show: Show
+    ) -> None:
         self._scenario, self._leg, self._apply, self._show = scenario, leg, apply, show
+        self._trial = trial
         self._trials: dict[Overrides, list[Reason]] = {}
 
     def run(self) -> Stability:
@@ -103,8 +109,8 @@ class _TrialSearch:
         """Return the result of a trial run with these overrides. Raises `ScenarioError`."""
         if overrides not in self._trials:
             self._show(f"trial run {len(self._trials) + 1}")
-            changed = self._apply(overrides) if overrides else self._scenario
-            self._trials[overrides] = trial_problems(changed)
+            problems = trial_problems(self._apply(overrides)) if overrides else self._trial()
+            self._trials[overrides] = problems
             self._show(f"searching for a remedy, after trial run {len(self._trials)}")
         return self._trials[overrides]
 
@@ -133,8 +139,7 @@ class _TrialSearch:
             stable = None if caused[0].category.is_inconclusive else False
             return decided(result, stable=stable, basis=f"in a trial run, {caused[0].message}")
         if problems:
-            reason = f"a trial run fails even on ideal links: {self._own_problems[0].message}"
-            return result._replace(unconfirmed=reason)
+            return result  # Ideal links show them too, so they become its `trial_failure`.
         basis = "the robot settles in a trial run with its late frames"
         if result.stable_with_elections and self._scenario.election.enabled:
             return result._replace(elections_basis=f"{result.elections_basis}; {basis}")

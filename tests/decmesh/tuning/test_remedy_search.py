@@ -126,7 +126,7 @@ def test_without_a_trial_an_overload_gets_expected_advice(name, monkeypatch):
 
 
 @pytest.mark.slow
-def test_a_healthy_robot_with_punctual_links_gets_no_trial(monkeypatch):
+def test_a_healthy_robot_with_punctual_links_gets_no_search(monkeypatch):
     monkeypatch.delattr(remedy_search, "with_remedy")
     assert checked("can-fd").stable_with_elections
 

@@ -1,0 +1,148 @@
+"""`check` accepts no planar robot whose run without events fails.
+
+`DECMESH_CHECKED_ROBOTS=200` tries more random robots.
+"""
+
+import json
+import os
+import shlex
+from random import Random
+
+import pytest
+
+import decmesh
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.judgement import Status
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.load import load
+from decmesh.tuning import confirmed_check
+from tests import commands
+from tests.decmesh.emulation import needs_mujoco
+
+ROBOTS = int(os.environ.get("DECMESH_CHECKED_ROBOTS", "12"))
+WEAK_ANKLE = "board.ankle.servo.torque_limit_nm=5"
+COMPACT_FD = "bus.kind=can-fd", "run.link_frame=compact"
+
+
+def random_robot(seed):
+    """Return a scenario without events, and up to three changes that can each make it fail."""
+    draw = Random(seed)
+    joint = draw.choice(["ankle", "knee", "hip"])
+    changes = [
+        [f"board.ankle.servo.torque_limit_nm={draw.choice([5, 10, 20, 40, 80])}"],
+        [*COMPACT_FD, f"bus.every_ticks={draw.randint(1, 6)}"],
+        [f"board.*.encoder.bits={draw.choice([8, 10, 12, 14, 16])}"],
+        [f"link.loss={draw.choice([0.01, 0.1, 0.3, 0.6, 0.9, 1])}"],
+        [f"link.delay_ms={draw.choice([1, 2, 4, 8, 15])}"],
+        [f"board.{joint}.servo.g_servo={draw.uniform(0.4, 2.5):.2f}"],
+        [f"board.*.servo.gravity_weight={draw.uniform(0.4, 1):.2f}"],
+        [f"board.{joint}.initial_deg={draw.uniform(-8, 8):.1f}"],
+        [f"board.{joint}.passive.friction_nm={draw.uniform(0.1, 3):.1f}"],
+        ["election.protocol=quorum"],
+        ["election.timer=gossip"],
+        [f"run.duration_s={draw.choice([2, 6, 40])}"],
+    ]
+    chosen = draw.sample(changes, draw.randint(1, 3))
+    name = draw.choice(["paper", "paper", "backpack"])
+    return name, ["event=[]", f"run.seed={seed}", *(each for group in chosen for each in group)]
+
+
+def checked(name, settings):
+    def apply(overrides):
+        return load(name, [*settings, *overrides])
+
+    scenario = apply(())
+    result = confirmed_check.confirmed_stability(scenario, apply).result
+    return confirmed_check.concluded(scenario, result)
+
+
+def run_status(name, settings):
+    scenario = load(name, settings)
+    policy = FollowUpPolicy.of(scenario, follows=True, is_gate=False)
+    analysis = RunAnalysis(simulated(scenario), follow_up=policy)
+    return analysis.judgement.status(analysis.gate)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(ROBOTS))
+def test_a_random_robot_whose_run_fails_is_not_accepted(seed):
+    robot = random_robot(seed)
+    result, status = checked(*robot), run_status(*robot)
+    assert result.failures or status is not Status.FAIL, robot
+    assert result.failures or result.unconfirmed or status is Status.PASS, robot
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "settings", [[WEAK_ANKLE], ["link.loss=1"], [*COMPACT_FD, "bus.every_ticks=4"]], ids=" ".join
+)
+def test_a_robot_that_only_a_run_refutes_is_not_accepted(settings):
+    assert run_status("paper", settings) is Status.FAIL
+    assert checked("paper", settings).failures
+
+
+@pytest.mark.slow
+def test_the_text_json_and_python_agree_on_a_failed_trial():
+    text = commands.decmesh("check", "paper", "--set", WEAK_ANKLE)
+    done = commands.decmesh("check", "paper", "--set", WEAK_ANKLE, "--json")
+    result = decmesh.Scenario("paper", {"board.ankle.servo.torque_limit_nm": 5}).check()
+    report = json.loads(done.stdout)
+    assert (text.returncode, done.returncode) == (24, 24)
+    assert report["failures"] == report["loop"]["failures"] == [*result.failures] != []
+    assert report["loop"]["stable_with_elections"] is result.stable_with_elections is False
+    assert report["loop"]["trial_failure"] == result.trial_failure
+    assert result.failures[0] in text.stdout.splitlines()[0]
+    assert result.trial_failure in text.stdout
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("settings", [[], ["link.delay_ms=1"]], ids=["punctual", "late"])
+def test_a_healthy_robot_passes_with_one_trial_run(settings, monkeypatch):
+    trials, trial_problems = [], confirmed_check.trial_problems
+
+    def counted(scenario):
+        trials.append(scenario)
+        return trial_problems(scenario)
+
+    for module in ("confirmed_check", "remedy_search"):
+        monkeypatch.setattr(f"decmesh.tuning.{module}.trial_problems", counted)
+    result = checked("paper", ["election.rounds=8", *settings])
+    assert (result.failures, result.unconfirmed, len(trials)) == ((), None, 1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "settings"),
+    [
+        ("computed-torque", ["board.*.servo.g_servo=1"]),
+        ("paper", ["run.mode=realtime"]),
+        ("paper", ["run.tick_ms=0.05"]),
+        pytest.param("biped", [], marks=needs_mujoco),
+    ],
+    ids=["custom code", "realtime", "short ticks", "two legs"],
+)
+def test_without_a_trial_run_the_second_line_has_the_command(name, settings):
+    options = [word for setting in settings for word in ("--set", setting)]
+    output = commands.decmesh("check", name, *options).stdout
+    note, _, command = output.splitlines()[1].partition(", use: ")
+    assert "no trial run" in note
+    assert output.count("no trial run") == 1
+    assert shlex.split(command) == ["decmesh", "test", name, *options]
+
+
+@pytest.mark.slow
+def test_json_and_python_report_a_missing_trial_run():
+    report = json.loads(commands.decmesh("check", "computed-torque", "--json").stdout)
+    reason = decmesh.Scenario("computed-torque").check().unconfirmed
+    assert "no trial run" in reason
+    assert report["loop"]["unconfirmed"] == reason
+    assert "decmesh test computed-torque" in report["scope"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("hip_deg", [0, 3, -2])
+def test_backpack_passes_from_other_starts(hip_deg):
+    settings = [f"board.hip.initial_deg={hip_deg}"]
+    assert not checked("backpack", settings).failures
+    assert run_status("backpack", settings) is Status.PASS
