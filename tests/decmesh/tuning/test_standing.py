@@ -5,6 +5,7 @@ import pytest
 from decmesh.cli.tuning import Verdicts
 from decmesh.scenario.load import load
 from decmesh.tuning.standing import Verification
+from tests import commands
 from tests.decmesh.studies.study.test_row_judgement import (
     DEAD_AT_REST,
     IGNORED_PLUG,
@@ -41,3 +42,40 @@ def test_an_allowed_warning_is_a_note_and_rejects_no_candidate():
     scenario = load("paper", [SHORT, *SMALL_SOLE, 'allow=["sole-exceeded"]'])
     assert Verification().run_problems([scenario]) == [()]
     assert any("sole" in note for note in Verification().standing(scenario).notes)
+
+
+GROWING_SWAY = "board.*.servo.gravity_weight=0.22", "election.timer=gossip"
+"""The linear model does not decide this robot, and its first seconds look harmless."""
+LOGGING_LAW = """
+class Law:
+    def __init__(self, config):
+        with open("log.txt", "w") as log:
+            log.write("started")
+
+    def torque_nm(self, seen):
+        load = seen.body.supported
+        gravity_nm = 0.22 * 9.81 * load.mass_kg * load.x_m
+        return -(gravity_nm + 73.6 * seen.error_rad + 18.4 * seen.rate_rad_s)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("duration_s", [6, 100], ids=["whole", "shortened"])
+def test_a_sway_that_grows_after_the_run_does_not_stand(duration_s):
+    scenario = load("paper", [*GROWING_SWAY, f"run.duration_s={duration_s}"])
+    verification = Verification(max_s=6)
+    assert verification.run_problems([scenario]) == [()]
+    verdict = verification.standing(scenario)
+    assert verdict.stable_with_elections is not False
+    assert (verdict.stands, Verdicts(verdict, {}).exit_code) == (False, 3)
+
+
+@pytest.mark.slow
+def test_the_follow_up_of_custom_code_works_within_a_repeat(tmp_path):
+    (tmp_path / "law.py").write_text(LOGGING_LAW)
+    (tmp_path / "log.txt").write_text("mine")
+    settings = *GROWING_SWAY, "run.duration_s=6", "board.hip.controller=law:Law"
+    options = [f"--set={each}" for each in settings]
+    done = commands.decmesh("tune", "paper", "--gains=damping", *options, cwd=tmp_path)
+    assert done.returncode == 3, done.stdout + done.stderr
+    assert (tmp_path / "log.txt").read_text() == "mine"
