@@ -48,7 +48,7 @@ def test_a_saved_file_contains_only_the_differences(tmp_path: Path) -> None:
     assert comment.startswith("# Written by Scenario.save")
     assert text == 'extends = "paper"\nformat = 2\n\n[run]\nduration_s = 7\n'
     extension = decmesh.Scenario(file, {"run.seed": 2}).save(tmp_path / "above.toml")
-    assert extension.read_text("utf-8").startswith('extends = "mine.toml"\n')
+    assert extension.read_text("utf-8").splitlines()[1] == 'extends = "mine.toml"'
     assert load(str(extension)).run.ticks == 7000
 
 
