@@ -31,6 +31,7 @@ from typing import Any
 
 from protocol.process.runner_files import RUNNER_FOLDERS
 
+COPIES_PREFIX = "decmesh-copies-"
 DEVICE_FOLDERS = "/dev/", "/proc/", "/sys/"
 _Function = Callable[..., Any]
 IS_OWN_READ = ContextVar("is_own_read", default=False)
@@ -166,7 +167,7 @@ class _Copies:
 
     def _own_folder(self) -> Path:
         if self.folder is None:
-            self.folder = mkdtemp(prefix="decmesh-")
+            self.folder = mkdtemp(prefix=COPIES_PREFIX)
             self._created.add(_real(self.folder))  # A custom opener must not copy a copy.
         return Path(self.folder)
 

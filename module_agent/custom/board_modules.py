@@ -23,7 +23,7 @@ from types import CodeType, ModuleType
 from typing import Any, NamedTuple, TypeVar
 
 from module_agent.custom.assignments import Assigner
-from module_agent.custom.private_libraries import use_private_libraries
+from module_agent.custom.private_libraries import BoardLibraries
 from module_agent.custom.user_code import is_installed, is_user_code, locations_of
 from module_agent.custom.written_files import WrittenFiles
 from protocol.process.interpreter import IMPORT_STATE_LOCK
@@ -93,9 +93,7 @@ class BoardModules:
     def __init__(self, code: Mapping[str, CodeType] | None = None) -> None:
         """`code` replaces the files of some modules, by name."""
         self.assigner = Assigner()
-        self.libraries: dict[str, int] = {}
-        """The handles of the C libraries that the board has loaded, by path."""
-        use_private_libraries()
+        self.libraries = BoardLibraries()
         self._code = code or {}
         self._written = WrittenFiles()
         self._modules: dict[str, ModuleType] = {}

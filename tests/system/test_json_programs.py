@@ -12,7 +12,6 @@ import pytest
 
 import decmesh as api
 from decmesh.scenario.load import load
-from decmesh.sweep.program_files import REUSE_NOTE
 from plant_server.spool.spool import recorded_scenario
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import canonical
@@ -71,30 +70,30 @@ def test_a_forged_recording_cannot_supply_a_folder(tmp_path: Path):
 @pytest.mark.usefixtures("_in_unrelated_folder")
 def test_an_edit_repeats_the_runs_of_a_journal(tmp_path: Path):
     """The command names only a wrapper, and the project moves with its journal."""
-    file, starts = project(tmp_path / "a", ON_KNEE.replace(COMMAND, "sh start")), tmp_path / "log"
-    (file.parent / "start").write_text(f"echo >> '{starts}'; exec '{sys.executable}' lib/agent.py")
+    file = project(tmp_path / "a", ON_KNEE.replace(COMMAND, "sh start"))
+    (file.parent / "start").write_text(f"exec '{sys.executable}' lib/agent.py")
     (file.parent / "lib").mkdir()
     (file.parent / "agent.py").rename(file.parent / "lib/agent.py")
 
-    def starts_program(folder: Path) -> bool:
-        starts.unlink(missing_ok=True)
+    def repeats_run(folder: Path) -> bool:
+        journal = folder / "out/runs.jsonl"
+        before = journal.read_text() if journal.exists() else ""
         options = "--vary", "board.knee.params.kp=300", "--workers", "1", "--out", folder / "out"
         result = without_figures("study", folder / "robot.toml", *options, "--measure=energy_j")
         assert result.exit_code == ExitCode.OK, result.stderr
-        assert (REUSE_NOTE in " ".join(result.stderr.split())) != starts.exists()
-        return starts.exists()
+        return journal.read_text() != before
 
     (file.parent / "gains").write_text("300")
     (file.parent / "agent.log").write_text("first")
-    assert starts_program(file.parent)
+    assert repeats_run(file.parent)
     copy = shutil.copytree(file.parent, tmp_path / "b")
     (copy / "agent.log").write_text("second")
-    assert not starts_program(copy)
+    assert not repeats_run(copy)
     (copy / "gains").write_text("-300")
-    assert starts_program(copy)
+    assert repeats_run(copy)
     with (copy / "lib/agent.py").open("a") as source:
         source.write("# An edit.\n")
-    assert starts_program(copy)
+    assert repeats_run(copy)
 
 
 @pytest.mark.usefixtures("_in_unrelated_folder")

@@ -6,14 +6,12 @@ A new warning would stop a program that runs with `-W error`, so no caller may a
 import logging
 import warnings
 from collections.abc import Container, Iterable
-from functools import cache
 from inspect import currentframe
 from itertools import takewhile
 from pathlib import Path
 from traceback import walk_stack
 
 from decmesh.api.argument_errors import with_arguments
-from decmesh.launch.c_libraries import shared_state_note
 from decmesh.scenario.notes import Note
 from decmesh.scenario.uses import Topic
 from protocol.process.streams import one_line
@@ -32,12 +30,6 @@ def show_notes(notes: Iterable[Note], warned: Container[Topic] = WARNED) -> None
 def log_note(note: str) -> None:
     """Log a note. Python prints it to standard error unless the program configures logging."""
     _LOGGER.warning("%s", one_line(with_arguments(note)))
-
-
-@cache
-def log_shared_library(library: Path) -> None:
-    """Log the note on a C library once, although a script may build many robots."""
-    log_note(f"note: {shared_state_note(library.name)}")
 
 
 def warn_at_call(note: str) -> None:
