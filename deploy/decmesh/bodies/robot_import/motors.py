@@ -2,7 +2,7 @@
 
 The ranges of force are multiplied by the moment arms of one pose, added, and clamped to the
 joint's own range. A scenario has one limit for both directions, which is the smaller one,
-so that the model has no torque that the robot lacks. A motor for one direction keeps its limit.
+so that the model has no torque that the robot lacks. With only one direction, it is 0.
 """
 
 from collections.abc import Iterator, Sequence
@@ -119,7 +119,8 @@ def _driven(model: Any, joint: int, drives: Sequence[_Drive]) -> JointMotors:
         reduce(Span.plus, _torques_nm(model, drives, saturated=saturated), Span()).clamped(own)
         for saturated in (True, False)
     )
-    limit_nm, servos_nm, notes = _limit_nm(torque_nm), _limit_nm(at_rest_nm), []
+    limit_nm, notes = _limit_nm(torque_nm), []
+    servos_nm = at_rest_nm.magnitude if at_rest_nm.magnitude < UNLIMITED_NM else None
     omissions = dict.fromkeys(name for drive in drives for name in drive.actuator.omissions())
     if omissions:
         notes.append(("actuator properties not imported", ", ".join(omissions)))
@@ -170,8 +171,7 @@ def _joint_range(model: Any, joint: int) -> Span:
 
 
 def _limit_nm(torque_nm: Span) -> float | None:
-    weaker_nm = min(-torque_nm.low, torque_nm.high)
-    limit_nm = weaker_nm if weaker_nm > 0.0 else torque_nm.magnitude
+    limit_nm = max(0.0, min(-torque_nm.low, torque_nm.high))
     return limit_nm if limit_nm < UNLIMITED_NM else None
 
 
@@ -180,7 +180,7 @@ def _asymmetry(torque_nm: Span) -> tuple[tuple[str, str], ...]:
     if isclose(-low_nm, high_nm, rel_tol=SAME_SHARE):
         return ()
     statement = (
-        "the torque differs between the directions, and the smaller applies to both; raise"
+        "the torque differs between the directions, and the weaker applies to both; raise"
         " torque_limit_nm to test the stronger one"
     )
     return ((statement, f"{torque_nm.low + 0.0:.3g} to {torque_nm.high + 0.0:.3g} N m"),)

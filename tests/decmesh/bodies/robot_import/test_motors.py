@@ -58,16 +58,20 @@ def bench(actuators, own="", belt="", flags="", *, autolimits="true", armature=1
     return BENCH.format(**locals())
 
 
+def weaker_nm(torques_nm):
+    return max(0.0, min(-min(torques_nm), max(torques_nm)))
+
+
 def applied_nm(text):
-    """Return the largest steady torque over all extreme controls, or None if it has no bound."""
+    """Return the steady torque that extreme controls give in both directions; None if unbounded."""
     model, torques_nm = mujoco.MjModel.from_xml_string(text), []
     data = mujoco.MjData(model)
     for controls in product((-EXTREME, EXTREME), repeat=model.nu):
         mujoco.mj_resetData(model, data)
         data.ctrl = controls
         mujoco.mj_step(model, data, 80)
-        torques_nm.append(abs(data.qfrc_actuator[0]))
-    return max(torques_nm) if max(torques_nm) < 1e-4 * EXTREME else None
+        torques_nm.append(data.qfrc_actuator[0])
+    return weaker_nm(torques_nm) if weaker_nm(torques_nm) < 1e-4 * EXTREME else None
 
 
 def random_range(rng, name, flag):
@@ -124,8 +128,8 @@ def test_limits_that_depend_on_the_rest_of_the_model(text):
             [each > 0 for each in inputs][: model.na],
         )
         mujoco.mj_forward(model, data)
-        torques_nm.append(abs(data.qfrc_actuator[0]))
-    assert read(text).joints[0].torque_limit_nm == pytest.approx(max(torques_nm), rel=1e-6)
+        torques_nm.append(data.qfrc_actuator[0])
+    assert read(text).joints[0].torque_limit_nm == pytest.approx(weaker_nm(torques_nm), rel=1e-6)
 
 
 def test_a_weak_servo_reaches_its_force_range_far_from_its_setpoint():
@@ -159,7 +163,7 @@ MOTOR = '<motor @ ctrlrange="-30 30"/>'
         (with_knees('<plugin @ plugin="mujoco.pid"/>', PLUGIN), None, "cannot be read.*plugin"),
         (with_knees('<general @ gaintype="user" ctrlrange="-1 1"/>'), None, "cannot be read"),
         (with_knees('<position @ kp="9" ctrlrange="-1 1" forcerange="-40 40"/>'), 80, "9 of 40"),
-        (with_knees('<motor @ ctrlrange="-10 30"/>'), 60, r"directions.*knee_a \(-10 to 30 N m"),
+        (with_knees('<motor @ ctrlrange="-10 30"/>'), 20, r"weaker.*knee_a \(-10 to 30 N m"),
         (with_knees(MOTOR + '<damper @ kv="2" ctrlrange="0 1"/>'), 60, "not imported.*speed"),
         (with_knees('<motor @ ctrlrange="-3 3" delay="0.01" nsample="5"/>'), 6, "imported.*delay"),
         (
@@ -182,6 +186,13 @@ def test_nothing_about_an_actuator_is_dropped_silently(text, limit_nm, remark):
     chain, notes, warnings = imported(text)
     assert chain.segments[1].torque_limit_nm == limit_nm
     assert re.search(remark, notes + warnings)
+
+
+def test_a_motor_for_one_direction_gives_no_torque_and_a_warning():
+    model = read(bench('<motor joint="j" ctrlrange="0 200"/>'))
+    assert model.joints[0].torque_limit_nm == 0.0
+    ((statement, details),) = model.motors[0].warnings
+    assert ("weaker" in statement, details) == (True, "0 to 200 N m")
 
 
 def test_armature_and_damping_follow_the_outputs_of_the_actuators():
