@@ -21,7 +21,7 @@ TIMES: list[tuple[str, Callable[[float], str]]] = [
     ("timestamp", lambda s: f"{2e9 + 1e6 * s:.0f}"),
     ("timestamp", lambda s: f"{12 + (s + 58) // 60:.0f}:{(s + 58) % 60:05.2f}"),
 ]
-DELAYS = [("rtt_ms", 2), ("rtt", 2), ("rtt", 2e-3), ("rtt", 2e3), ("latency_ms", 1)]
+DELAYS = [("rtt_ms", 2), ("rtt_s", 2e-3), ("rtt_us", 2e3), ("rtt", 2e3), ("latency_ms", 1)]
 
 
 def table(header: str, row: Callable[[int], str], count: int = 100) -> str:
@@ -74,7 +74,7 @@ def slowing(i: int) -> float:
 @pytest.mark.parametrize(
     ("text", "expected_s"),
     [
-        (table("time,rtt", lambda i: f"{i},{0 if i == 5 else 12 + i % 29}"), [1]),
+        (table("time,rtt_ms", lambda i: f"{i},{0 if i == 5 else 12 + i % 29}"), [1]),
         (table("time_s,rtt_ms", lambda i: f"{i},{i % 3}"), []),
         (table("time_s,delay_ms", lambda i: f"{i},{i / 4}"), []),
         (table("time_s,delay_ms,loss", lambda i: f"{i},{5 * (i > 9)},0"), []),
@@ -96,10 +96,10 @@ def test_the_file_settles_the_question(text: str, expected_s: list[float]) -> No
     [
         ("time_s,rtt\n0,0.004\n1,1.0", "trace_unit"),
         ("time_s,rtt\n0,410\n1,900", "trace_unit"),
-        ("# latency in microseconds\ntime_s,latency\n0,60\n1,61", "'microseconds'.*trace_unit"),
-        ("RTT (us)\ntime_s,rtt\n0,60\n1,61", "'us'.*trace_unit"),
-        ("# delays in microseconds\ntime_s,delay\n0,60\n1,61", "'microseconds'.*trace_unit"),
-        ("RTTs (us)\ntime_s,rtt\n0,60\n1,61", "'us'.*trace_unit"),
+        ("time_s,latency\n0,60\n1,61", "latency_ms.*trace_unit"),
+        ("time_s,delay\n0,2\n1,3", "delay_ms.*trace_unit"),
+        ("# delays in microseconds\ntime_s,delay\n0,60\n1,61", "trace_unit"),
+        ("RTTs (us)\ntime_s,rtt\n0,60\n1,61", "trace_unit"),
         ("time,rtt_ms\n0,1\n20,1", "time_ms"),
         ("time,rtt_ms\n12:03,1\n12:04,1", "hh:mm:ss"),
         ("time_s,rtt_ms\n0,0.1\n1,0.0\n2,0.2", "column loss"),
