@@ -8,6 +8,7 @@ import pytest
 
 from decmesh.cli.options.latest_run import latest_run, remember_run
 from decmesh.failure import FailedError
+from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 
 
@@ -65,13 +66,12 @@ def test_a_run_elsewhere_counts_only_for_the_folder_that_started_it(
 
 
 @pytest.mark.parametrize(("newer", "reason"), [(Path("gone"), "deleted"), (None, "no recording")])
-def test_a_newer_run_without_a_recording_is_named(
-    newer: Path | None, reason: str, capsys: pytest.CaptureFixture[str]
-) -> None:
-    finished = old_run("runs/finished", 1)
+def test_no_older_run_replaces_one_without_a_recording(newer: Path | None, reason: str) -> None:
+    old_run("runs/the first", 1)
     remember_run(newer)
-    assert latest_run() == finished
-    assert reason in capsys.readouterr().err
+    with pytest.raises(FailedError, match=f"{reason}.*'runs/the first'$") as caught:
+        latest_run()
+    assert caught.value.code == ExitCode.BAD_INPUT
 
 
 @pytest.mark.slow
@@ -79,19 +79,16 @@ def test_a_newer_run_without_a_recording_is_named(
     "line",
     ["run paper --set typo=1", "run paper --out runs/finished", "paper --typo", "plant typo"],
 )
-def test_a_rejected_command_is_named_until_the_next_run(
-    line: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_a_rejected_command_is_the_latest_run_until_the_next(line: str, tmp_path: Path) -> None:
     old_run("runs/finished", 2)
     remember_run(elsewhere := old_run(str(tmp_path / "elsewhere"), 1))
     assert decmesh(*line.split()).returncode in (2, 6)
-    assert latest_run() == elsewhere
-    message = capsys.readouterr().err
-    assert f"decmesh {line.split(maxsplit=1)[0]}, which was rejected" in message
-    assert "using the run before it" in message
+    replay = decmesh("replay")
+    assert replay.returncode == ExitCode.BAD_INPUT
+    assert f"decmesh {line.split(maxsplit=1)[0]} was rejected" in replay.stderr
+    assert str(elsewhere) in replay.stderr
     remember_run(elsewhere)
     assert latest_run() == elsewhere
-    assert "skipping" not in capsys.readouterr().err
 
 
 @pytest.mark.slow

@@ -111,17 +111,22 @@ def test_a_typed_setting_keeps_its_name_and_its_advice() -> None:
         app(["run", "can-fd", "--set", "run.mode=realtime"], standalone_mode=False)
 
 
-def test_only_events_that_override_an_option_get_a_note(
+def test_an_event_may_raise_an_option_but_not_lower_it(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     loaded("tour", delay="2ms")
     assert capsys.readouterr().err == ""
-    loaded("tour", loss="10%")
-    assert re.search(r"--loss 10% .* at 0\.5 s", capsys.readouterr().err, re.DOTALL)
-    file = tmp_path / "healed.toml"
-    file.write_text('extends = "paper"\n[[event]]\nat_s = 2\ndo = "heal"\nlink = "all"\n')
-    loaded(str(file), delay="2ms")
-    assert re.search(r"--delay 2ms .* at 2 s", capsys.readouterr().err, re.DOTALL)
+    file, event = tmp_path / "robot.toml", 'extends = "paper"\n[[event]]\nat_s = 2\nlink = "all"\n'
+    file.write_text(f'{event}do = "loss"\nloss = 0.5')
+    loaded(str(file), loss="10%")
+    assert re.search(r"--loss 10% .* at 2 s", capsys.readouterr().err, re.DOTALL)
+    file.write_text(f'{event}do = "heal"')
+    for option, text in {"delay": "2ms", "loss": "10%"}.items():
+        with pytest.raises(typer.BadParameter, match=f"--{option} {text} .* at 2 s.*duration_s"):
+            loaded(str(file), **{option: text})
+    file.write_text(f'{event}do = "cut"\nduration_s = 1')
+    loaded(str(file), delay="2ms", loss="10%")
+    assert capsys.readouterr().err == ""
 
 
 def test_run_without_a_scenario_suggests_some_that_need_no_extra() -> None:
@@ -236,10 +241,9 @@ def test_an_option_that_settings_override_on_every_link_is_reported(
     links = zip(("knee-hip", "ankle-knee"), values, strict=False)
     settings = ["run.tick_ms=0.5", *(f"link.{link}.{key}={value}" for link, value in links)]
     arguments = for_run, "paper", parse_shortcuts(*options), settings
-    load_with_shortcuts(*arguments)
-    assert ("has no effect" in capsys.readouterr().err) == has_note
     if is_weakened:
         with pytest.raises(typer.BadParameter, match="every link, so a pass would prove too"):
-            load_with_shortcuts(*arguments, is_test=True)
+            load_with_shortcuts(*arguments)
     else:
         load_with_shortcuts(*arguments, is_test=True)
+        assert ("has no effect" in capsys.readouterr().err) == has_note
