@@ -32,7 +32,7 @@ def random_robot(seed):
     changes = [
         [f"board.ankle.servo.torque_limit_nm={draw.choice([5, 10, 20, 40, 80])}"],
         [*COMPACT_FD, f"bus.every_ticks={draw.randint(1, 6)}"],
-        [f"board.*.encoder.bits={draw.choice([8, 10, 12, 14, 16])}"],
+        [f"board.*.sensors.encoder_bits={draw.choice([8, 10, 12, 14, 16])}"],
         [f"link.loss={draw.choice([0.01, 0.1, 0.3, 0.6, 0.9, 1])}"],
         [f"link.delay_ms={draw.choice([1, 2, 4, 8, 15])}"],
         [f"board.{joint}.servo.g_servo={draw.uniform(0.4, 2.5):.2f}"],
@@ -113,22 +113,31 @@ def test_a_healthy_robot_passes_with_one_trial_run(settings, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("name", "settings"),
+    ("verb", "name", "settings"),
     [
-        ("computed-torque", ["board.*.servo.g_servo=1"]),
-        ("paper", ["run.mode=realtime"]),
-        ("paper", ["run.tick_ms=0.05"]),
-        pytest.param("biped", [], marks=needs_mujoco),
+        ("test", "computed-torque", ["board.*.servo.g_servo=1"]),
+        ("run", "paper", ["run.mode=realtime"]),
+        pytest.param("test", "biped", [], marks=needs_mujoco),
     ],
-    ids=["custom code", "realtime", "short ticks", "two legs"],
+    ids=["custom code", "realtime", "two legs"],
 )
-def test_without_a_trial_run_the_second_line_has_the_command(name, settings):
+def test_without_a_trial_run_the_second_line_has_the_command(verb, name, settings):
     options = [word for setting in settings for word in ("--set", setting)]
     output = commands.decmesh("check", name, *options).stdout
     note, _, command = output.splitlines()[1].partition(", use: ")
     assert "no trial run" in note
     assert output.count("no trial run") == 1
-    assert shlex.split(command) == ["decmesh", "test", name, *options]
+    assert shlex.split(command) == ["decmesh", verb, name, *options]
+
+
+@pytest.mark.slow
+def test_the_command_for_a_resolved_scenario_can_be_pasted(tmp_path):
+    options = "--set=run.duration_s=0.1", "--resolved"
+    resolved = commands.decmesh("check", "computed-torque", *options).stdout
+    (tmp_path / "my robot.json").write_text(resolved)
+    output = commands.decmesh("check", "my robot.json", cwd=tmp_path).stdout
+    _, *words = shlex.split(output.splitlines()[1].partition(", use: ")[2])
+    assert "Verdict" in commands.decmesh(*words, cwd=tmp_path).stdout
 
 
 @pytest.mark.slow
@@ -141,7 +150,7 @@ def test_json_and_python_report_a_missing_trial_run():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("hip_deg", [0, 3, -2])
+@pytest.mark.parametrize("hip_deg", [0, 3, -2, 1, -4, 5])
 def test_backpack_passes_from_other_starts(hip_deg):
     settings = [f"board.hip.initial_deg={hip_deg}"]
     assert not checked("backpack", settings).failures

@@ -3,9 +3,9 @@
 import pytest
 
 from decmesh.cli.tuning import Verdicts
+from decmesh.metrics.judging.custom_repeat import call_again
 from decmesh.scenario.load import load
 from decmesh.tuning.standing import Verification
-from tests import commands
 from tests.decmesh.studies.study.test_row_judgement import (
     DEAD_AT_REST,
     IGNORED_PLUG,
@@ -55,7 +55,7 @@ class Law:
     def torque_nm(self, seen):
         load = seen.body.supported
         gravity_nm = 0.22 * 9.81 * load.mass_kg * load.x_m
-        return -(gravity_nm + 73.6 * seen.error_rad + 18.4 * seen.rate_rad_s)
+        return -(gravity_nm + 220.7 * seen.error_rad + 16.55 * seen.rate_rad_s)
 """
 
 
@@ -71,11 +71,15 @@ def test_a_sway_that_grows_after_the_run_does_not_stand(duration_s):
 
 
 @pytest.mark.slow
-def test_the_follow_up_of_custom_code_works_within_a_repeat(tmp_path):
-    (tmp_path / "law.py").write_text(LOGGING_LAW)
+def test_custom_code_is_followed_up_within_the_repeat_of_tune(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "logging_law.py").write_text(LOGGING_LAW)
     (tmp_path / "log.txt").write_text("mine")
-    settings = *GROWING_SWAY, "run.duration_s=6", "board.hip.controller=law:Law"
-    options = [f"--set={each}" for each in settings]
-    done = commands.decmesh("tune", "paper", "--gains=damping", *options, cwd=tmp_path)
-    assert done.returncode == 3, done.stdout + done.stderr
+    law = "board.knee.controller=logging_law:Law"
+    scenario = load("paper", [*GROWING_SWAY, "run.duration_s=2", law])
+
+    def verify():
+        return Verification().run_problems([scenario]), Verification().standing(scenario).stands
+
+    assert call_again(verify, scenario)[0] == ([()], False)
     assert (tmp_path / "log.txt").read_text() == "mine"
