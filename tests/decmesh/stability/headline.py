@@ -10,5 +10,6 @@ def expected_code(stdout):
     if stdout.startswith("{"):
         fails = json.loads(stdout).get("failures")
     else:
-        fails = re.search("not stable|bus overloaded|elections fail", stdout.partition(";")[0])
+        findings = "not stable|bus overloaded|elections fail|fails a trial run"
+        fails = re.search(findings, stdout.partition(";")[0])
     return ExitCode.VIOLATED if fails else ExitCode.OK

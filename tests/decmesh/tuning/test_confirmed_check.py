@@ -121,7 +121,7 @@ def test_a_healthy_robot_passes_with_one_trial_run(settings, monkeypatch):
     ],
     ids=["custom code", "realtime", "two legs"],
 )
-def test_without_a_trial_run_the_second_line_has_the_command(verb, name, settings):
+def test_without_a_trial_run_the_first_lines_have_the_command(verb, name, settings):
     options = [word for setting in settings for word in ("--set", setting)]
     output = commands.decmesh("check", name, *options).stdout
     note, _, command = output.splitlines()[1].partition(", use: ")
