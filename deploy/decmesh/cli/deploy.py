@@ -45,10 +45,12 @@ def deploy(
     Example: decmesh deploy paper --to robot
     """
     from decmesh.hosts import compose, folders, parts
+    from decmesh.launch.emulation import check_c_params
     from decmesh.scenario.prepare import prepare
     from protocol.process.scenario_loader import is_resolved
 
     prepared = prepare(scenario, settings or [], CONVERT)
+    check_c_params(prepared.scenario)
     log_notes(prepared.notes)
     loaded = prepared.scenario
     placed = parts.with_named_hosts(loaded)

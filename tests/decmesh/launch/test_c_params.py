@@ -5,7 +5,9 @@ import pytest
 from decmesh.launch.emulation import check_emulation
 from decmesh.scenario.load import load
 from module_agent.step.notes import unread_params
+from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import ScenarioError
+from tests.commands import decmesh
 
 READ = 'float f(void) { return decmesh_param(config, "torque_scale", 1); }\n'
 STEP_BOARDS = 'board = { ankle.source = "law.c", knee.source = "law.c", hip.source = "law.c" }'
@@ -38,3 +40,21 @@ def test_a_misspelt_parameter_is_rejected(tmp_path, table):
     file.write_text(f'extends = "paper"\n{table}\n[params]\nTorque_Scale = 0.1\n')
     with pytest.raises(ScenarioError, match="reads 'torque_scale', not 'Torque_Scale'"):
         check_emulation(load(str(file), []))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "command",
+    [
+        "plant robot.toml",
+        "deploy robot.toml --to hosts",
+        "measure posture robot.toml --sines 1 --cycles 2",
+    ],
+)
+def test_each_command_that_starts_the_code_rejects_it(tmp_path, command):
+    (tmp_path / "law.c").write_text(READ)
+    (tmp_path / "robot.toml").write_text(
+        'extends = "tilt"\ncontroller = { knee = "law.c:f" }\nparams.Torque_Scale = 0.1'
+    )
+    done = decmesh(*command.split(), cwd=tmp_path, timeout_s=60)
+    assert (done.returncode, "'Torque_Scale'" in done.stderr) == (ExitCode.BAD_INPUT, True)

@@ -7,7 +7,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
-from decmesh.launch.emulation import reject_serial_chips
+from decmesh.launch.emulation import check_c_params, reject_serial_chips
 from decmesh.scenario.messages.unused_keys import FIRMWARE_ONLY, notes_of, written_tables
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.uses import CONVERT
@@ -48,6 +48,7 @@ def find_step_firmware(path: Path, params: Mapping[str, str]) -> StepFirmware:
         name = SOURCE_SCENARIO
     scenario = prepare(name, overrides, CONVERT).scenario
     _check_boards(scenario)
+    check_c_params(scenario)
     firmware_file(board_config(scenario, scenario.joints[0]))
     broadcast = scenario.bus is not None and scenario.bus.broadcast
     return StepFirmware(name, tuple(overrides), scenario.digest.hex(), broadcast)
