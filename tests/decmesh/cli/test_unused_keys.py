@@ -93,7 +93,8 @@ def test_check_warns_of_unused_keys_and_of_a_program_and_keeps_its_verdicts():
     unused, program = custom["warnings"]
     assert unused.startswith(REALTIME)
     assert "external program of hip is not analysed" in program
-    assert (plain["warnings"], custom["loop"]) == ([], plain["loop"])
+    assert "no trial run" in custom["loop"]["unconfirmed"]
+    assert (plain["warnings"], custom["loop"] | {"unconfirmed": None}) == ([], plain["loop"])
 
 
 @pytest.mark.slow
