@@ -8,7 +8,8 @@ from decmesh.metrics.judging.requirements import (
     needs_processes,
     required_value,
 )
-from decmesh.metrics.measures.names import measure_names, wall_measure_names
+from decmesh.metrics.measures.names import measure_names, measure_of, wall_measure_names
+from decmesh.metrics.measures.record import Kind
 from decmesh.metrics.measures.signals import is_signal_measure, recorded_measures, undefined_reason
 from decmesh.scenario.joint_terms import is_joint_measure
 
@@ -28,7 +29,8 @@ class Measures(Mapping[str, float | None]):
         if name not in self:
             raise KeyError(self._obstacle(name) or name)
         if name not in self._values:
-            self._values[name] = required_value(self._run, name)
+            is_untimed = measure_of(name).kind is Kind.FAILOVER and self._run.measure(name) is None
+            self._values[name] = None if is_untimed else required_value(self._run, name)
         return self._values[name]
 
     def __contains__(self, name: object) -> bool:

@@ -26,12 +26,10 @@ from tests.module_agent.step.projects import needs_compiler
 
 FOUND_SHARE = 0.8
 GUIDE = CHAPTERS / "your-code.md"
-TOO_NARROW = "imported", "design_laws:SoftLimits"
 CORRECT_PAIRS = [
     pytest.param(body, law, marks=[needs_mujoco] * (body == "imported"))
     for body in corpus.BODIES
     for law in corpus.CORRECT
-    if (body, law) != TOO_NARROW
 ]
 
 
@@ -77,15 +75,6 @@ def test_a_mistake_fails(with_law, law):
 @pytest.mark.parametrize(("body", "law"), CORRECT_PAIRS)
 def test_a_correct_law_passes(with_law, body, law):
     assert_all_pass(with_law(body, law))
-
-
-@pytest.mark.slow
-@needs_mujoco
-def test_a_soft_limit_far_inside_the_stops_fails_only_the_range(with_law):
-    """This body states stops at 86°, and the law refuses more than 15°."""
-    lines = run_tests(with_law(*TOO_NARROW), "tests").stdout.splitlines()
-    failed = {line.split()[1] for line in lines if line.startswith(("FAIL ", "INCONCLUSIVE "))}
-    assert failed == {"tests/control-range-backward.toml"}
 
 
 @pytest.mark.slow

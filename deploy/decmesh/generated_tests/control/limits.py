@@ -19,7 +19,7 @@ from decmesh.generated_tests.promises import (
     kept_promises,
 )
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.posture.indices import controlled_variables, reference_changes
+from decmesh.metrics.posture.indices import controlled_variables
 from decmesh.metrics.posture.lost_posture import FAR_RAD
 from decmesh.scenario.joint_terms import JointMeasure
 
@@ -57,8 +57,8 @@ def motion_of(analysis: RunAnalysis) -> Motion:
         for each in controlled_variables(run, analysis.samples)
     }
     moves = {}
-    for board, joint in enumerate(joints):
-        if times_s := [round(time_s, 6) for time_s, _ in reference_changes(run, board)[:2]]:
+    for joint, changes in zip(joints, analysis.reference_changes, strict=False):
+        if times_s := [time_s for time_s, _ in changes[:2]]:
             name = str(JointMeasure(joint, "travel_deg", *times_s))
             moves[joint] = name, analysis.measure(name) or 0.0
     return Motion(

@@ -16,7 +16,7 @@ class Standing(NamedTuple):
     calibration: Calibration
     upright: Posture
     resting: Posture
-    """The same, with the targets' references just where they rest. Overshoots count from there."""
+    """The same, with the targets' references just where they rest. Moves start from there."""
 
     @property
     def robot(self) -> Robot:

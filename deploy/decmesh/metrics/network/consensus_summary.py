@@ -32,8 +32,8 @@ class LatencySummary(NamedTuple):
     messages_per_election: Percentiles | None
     """Link frames that carried a vote, including lost ones; in a wireless election, broadcasts."""
     bytes_per_election: Percentiles | None
-    """Total size of those frames; None in a wireless election, which is analogue. With spare links,
-    as in a healthy ring; `decmesh log --frames --json` has the true sizes."""
+    """Total size of those frames; None in a wireless election, which is analogue, and in a
+    realtime run with spare links and faults or a bus."""
     elections_covered: dict[str, int]
     """For each of the six keys above, the number of elections that have a finite value."""
     wall_latency_halted: int

@@ -5,7 +5,6 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 from matplotlib.figure import Figure as Drawing
 
-from decmesh.metrics.network.ring_bytes import RING_LABEL, RING_NOTE, assumes_healthy_ring
 from decmesh.plots.drawing import board_colour
 from decmesh.recording.changing_body import used_joints
 from decmesh.recording.epochs import NOT_KNOWN
@@ -43,11 +42,9 @@ def agreement(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     lockstep = [run for run in runs if not run.in_realtime]
     electing = [run for run in lockstep if run.epochs is not None and len(run.epochs.number)]
     timed = [run for run in electing if run.timed]
-    rings = [run for run in runs if assumes_healthy_ring(run.recording.trajectory.scenario)]
     blocks: list[Block] = [
         *_leader_tables(runs),
         *_latency_tables(runs),
-        *remarks(runs, rings, f"With spare links, {RING_NOTE}."),
         *heal_tables(runs),
         *pictures.add_per_run(
             "rounds",
@@ -104,9 +101,7 @@ def _latency_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
             if values := latency.percentiles(key):
                 cells = [format(value, digits) for value in values.values()]
                 pacing = ", with pacing" if latency.wall_paced and key.startswith("wall_") else ""
-                in_ring = assumes_healthy_ring(run.recording.trajectory.scenario, key)
-                ring = f", {RING_LABEL}" if in_ring else ""
-                rows.append((run, [label + pacing + ring, *cells, covered]))
+                rows.append((run, [label + pacing, *cells, covered]))
             elif not key.startswith("wall_"):
                 rows.append((run, [label, NONE, NONE, NONE, covered]))
     if rows:

@@ -101,18 +101,17 @@ def study_figure(
     *,
     sampled: bool,
     scenario: str = "",
-    note: str = "",
     varied: Sequence[str] = (),
 ) -> list[Path]:
     """Draw all panels and return the files written. Raises OSError.
 
     `keys` is empty if only the seed varies. `sampled` indicates that the values were sampled
-    instead of forming a grid. `scenario` is the name in the caption, and `note` ends it.
+    instead of forming a grid. `scenario` is the name in the caption.
     `varied` has all varied keys, including those that change together with one of `keys`.
     """
     with style.context(["default", STYLE]):
         drawing = study_drawing(
-            rows, keys, measured, sampled=sampled, scenario=scenario, note=note, varied=varied
+            rows, keys, measured, sampled=sampled, scenario=scenario, varied=varied
         )
         return save_figure(drawing, stem)
 
@@ -124,7 +123,6 @@ def study_drawing(
     *,
     sampled: bool,
     scenario: str = "",
-    note: str = "",
     varied: Sequence[str] = (),
 ) -> Figure:
     """Draw all panels. The caller must have activated the plot style."""
@@ -134,8 +132,8 @@ def study_drawing(
     others = [key for key in changing if key not in keys]
     scales = [_key_scale(rows, key, others) for key in keys or [SEED]]
     named = {key for scale in scales[:COLUMNS_MAX] for key in (scale.key, *scale.joined)}
-    if unnamed := [key for key in changing if key not in named]:
-        note = f"Also varied: {drawable(', '.join(unnamed))}. {note}"
+    unnamed = [key for key in changing if key not in named]
+    note = f"Also varied: {drawable(', '.join(unnamed))}." if unnamed else ""
     points = _points(rows, keys)
     seeds = max(map(len, points))
     if sampled or len(keys) not in (1, 2):  # One key is the axis, and a second one gives the lines.

@@ -99,8 +99,9 @@ class _Objective:
         energy = place.tier * TIER_STEP + place.cost
         self._ranks[energy] = place
         is_solved = is_solution(runs, self._measure)
-        costs = (row[self._measure] if is_solved else cost(row, self._measure) for row in runs)
-        self._mean_costs[tuple(point.values())] = sum(costs) / len(runs)
+        costs = [row[self._measure] if is_solved else cost(row, self._measure) for row in runs]
+        costs = [each for each in costs if each is not None]
+        self._mean_costs[tuple(point.values())] = sum(costs) / len(costs)
         return energy
 
     def mean_cost_at(self, point: Point) -> float:
@@ -184,7 +185,7 @@ def _outage_rank(runs: Sequence[Row], measure: str) -> Rank:
     mean = mean_cost(runs, measure)
     if not (valid := list(filter(is_valid, runs))):
         return Rank(Tier.INVALID, mean)
-    measured = [row for row in valid if row[measure] or not misses_outage(row, measure)]
+    measured = [row for row in valid if row[measure] is not None or not misses_outage(row, measure)]
     if not measured:
         return Rank(Tier.NO_OUTAGE, mean)
     if not is_solution(runs, measure):
@@ -219,8 +220,9 @@ def _failed_share(row: Row, measure: str) -> float:
 
 
 def is_solution(runs: Sequence[Row], measure: str) -> bool:
-    """Return whether no run of a candidate is disqualified."""
-    return all(cost(row, measure) < NEVER for row in runs)
+    """Return whether no run of a candidate is disqualified, and at least one has a value."""
+    is_qualified = all(cost(row, measure) < NEVER for row in runs)
+    return is_qualified and any(row[measure] is not None for row in runs)
 
 
 def mean_cost(runs: Sequence[Row], measure: str) -> float:
@@ -233,6 +235,8 @@ def cost(row: Row, measure: str) -> float:
     status = status_in(row)
     if status.ending == COMPLETE:
         value: float | None = row[measure]
+        if value is None and misses_outage(row, measure):  # The other seeds may have a time.
+            value = required_value_in(row, measure)
         row = with_later_fall_allowed(row)  # `SOLUTION` rejects it, as any other later failure.
         judgement, results = row_judgement(row), results_in(row)
         infeasible = {reason.category for reason in judgement.counted(gates.FEASIBLE)}
