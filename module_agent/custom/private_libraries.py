@@ -64,7 +64,7 @@ def _dlopen(name: str | None, mode: int = os.RTLD_LOCAL) -> int:
         for finder in sys.meta_path:
             if isinstance(libraries := getattr(finder, "libraries", None), BoardLibraries):
                 return libraries.load(name, path, mode)
-    return _ctypes.dlopen(name, mode)
+    return _ctypes.dlopen(name, mode)  # type: ignore[arg-type]  # None is the program itself.
 
 
 def _is_loaded(name: str) -> bool:
