@@ -27,7 +27,7 @@ def test_a_joint_with_much_friction_sticks_and_the_run_replays(engine, tmp_path)
 def test_check_names_the_joints_whose_friction_it_omits():
     result = commands.decmesh("check", "paper", "--json", "--set", "board.1.passive.friction_nm=1")
     assert any("friction of knee " in warning for warning in json.loads(result.stdout)["warnings"])
-    assert any(
+    assert not any(
         "board.knee.sensors.encoder_bits" in line for line in json.loads(result.stdout)["warnings"]
     )
     assert friction_notes(load("paper")) == []

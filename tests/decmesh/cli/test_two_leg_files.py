@@ -74,6 +74,8 @@ def test_check_analyses_the_planar_robot_and_reports_its_scope():
     )
     assert one["loop"].pop("sideways") is None
     assert two["loop"].pop("sideways")["stable"] is True
+    assert one["loop"].pop("unconfirmed") is None
+    assert "no trial run" in two["loop"].pop("unconfirmed")
     for report in (one, two):
         del report["loop"]["redundancy"]  # It names the links of each leg.
     assert one["loop"] == two["loop"]
