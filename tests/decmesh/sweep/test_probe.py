@@ -133,20 +133,13 @@ def test_the_probe_of_a_study_keeps_the_log(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "command",
-    [
-        "stress robot.toml --workers 1 --runs 4 --only table --rows motor-off",
-        "test robot.toml --workers 1",
-    ],
-)
-def test_trials_of_a_law_with_a_state_file_resume(command, tmp_path, monkeypatch):
+def test_trials_of_a_law_with_a_state_file_resume(tmp_path, monkeypatch):
+    command = "stress robot.toml --workers 1 --runs 8 --only table --rows motor-off"
     (tmp_path / "law.py").write_text(LAW.format(extra=STATE.strip()))
     (tmp_path / "state").write_text("0")
-    (tmp_path / "robot.toml").write_text(f'{ROBOT}tolerate = {{ motor-off = "10ms" }}')
+    (tmp_path / "robot.toml").write_text(ROBOT)
 
     def trials(gain: int) -> list[dict]:
-        (tmp_path / "state").write_text("0")  # The own run of a test has changed it.
         entries = journal_after(command, tmp_path, gain, monkeypatch)
         return [entry for entry in entries if "load" in entry.get("numbers", ())]
 
