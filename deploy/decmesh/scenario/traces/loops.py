@@ -1,0 +1,51 @@
+"""A whole trace in ticks, for analyses that are not limited to the part that a run uses."""
+
+from typing import Any, NamedTuple
+
+from decmesh.scenario.link_delays import LinkTiming
+from decmesh.scenario.link_names import named_pairs
+from decmesh.scenario.schema.event_tables import InitialLinkFaultTable
+from decmesh.scenario.traces.replays import replays
+from decmesh.scenario.traces.samples import Trace
+from decmesh.scenario.traces.steps import Step, distance_ticks_of, merged_steps, state_lengths
+from protocol.robot.network import Link
+from protocol.robot.scenario import Scenario
+
+
+class Loop(NamedTuple):
+    """The states that a link has in one pass of a trace, as in a run."""
+
+    ticks: int
+    steps: tuple[Step, ...]
+
+    @property
+    def longest_outage_ticks(self) -> int:
+        """The longest time in which all frames are lost."""
+        lengths = state_lengths(self.steps, self.ticks)
+        return max((ticks for state, ticks in lengths if state.loss == 1.0), default=0)
+
+
+def loop_of(trace: Trace, timing: LinkTiming, traces: int = 1) -> Loop:
+    """Convert a trace that repeats, and is one of a robot's `traces`. Raises `ResolutionError`."""
+    assert trace.duration_s
+    ticks = max(round(1e3 * trace.duration_s / timing.tick_ms), 1)
+    steps = merged_steps(trace, ticks, timing, distance_ticks_of(traces))
+    return Loop(ticks, tuple(step for step in steps if step.tick < ticks))
+
+
+def link_loops(tree: dict[str, Any], scenario: Scenario) -> dict[Link, Loop]:
+    """Return the loop of each traced link, from the tables that have given this scenario.
+
+    The result is empty if a trace is a list of rows, because those describe only the run.
+    """
+    tables = (InitialLinkFaultTable.model_validate(each) for each in tree.get("link", ()))
+    joints, adjacency, timing = scenario.joints, scenario.adjacency, LinkTiming.of(scenario)
+    linked = [(t, named_pairs(t.link, joints, adjacency, one_way=t.one_way)) for t in tables]
+    used = [replay for replay in replays(dict(enumerate(linked))) if replay.pairs]
+    loops: dict[Link, Loop] = {}
+    for replay in used:
+        if not (trace := replay.read()).duration_s:
+            return {}
+        loop = loop_of(trace.from_time(replay.start_s), timing, len(used))
+        loops |= dict.fromkeys(replay.pairs, loop)
+    return loops
