@@ -4,9 +4,12 @@ Rule 1: a link replays the trace of the last table that names it and has one.
 Rule 2: the `trace_…` keys of such a table belong to its trace. In a table without a trace, as
         `--set` adds it, they apply to the trace of each of its links. The later table wins.
 Rule 3: links with the same trace and keys share their commands.
+Rule 4: without `trace_start_s`, the seed selects the start in a file. Seed 1 starts at its
+        beginning, and any number of consecutive seeds is spread evenly over it.
 """
 
 from collections.abc import Iterator, Mapping
+from math import floor
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -18,6 +21,8 @@ from decmesh.scenario.traces.samples import Trace
 from protocol.robot.events import Pairs
 
 OPTIONS = ("trace_start_s", "trace_column", "trace_unit", "trace_round_trip")
+GOLDEN = 618_033_989
+"""The distance between the starts of consecutive seeds, in billionths of a trace."""
 Tables = Mapping[int, tuple[InitialLinkFaultTable, Pairs]]
 """By its number, each `[[link]]` table with all of its directed links."""
 
@@ -42,6 +47,13 @@ class Replay(NamedTuple):
     def start_s(self) -> float:
         """The time in the trace at which the run starts."""
         return float(self.options.get("trace_start_s", 0.0))
+
+    def for_seed(self, seed: int) -> "Replay":
+        """Apply rule 4. Raises `ResolutionError`."""
+        share = (seed - 1) * GOLDEN % 10**9 / 1e9
+        start_s = floor(1e3 * share * (self.read().duration_s or 0.0)) / 1e3
+        shift = {"trace_start_s": start_s} if start_s else {}
+        return self._replace(options=shift | self.options)
 
     def read(self) -> Trace:
         """Return the whole trace. Raises `ResolutionError`."""
