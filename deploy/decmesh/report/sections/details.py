@@ -96,8 +96,8 @@ def _rounds(run: ReportedRun) -> str:
     elections, rounds = run.analysis.elections, run.analysis.rounds_to_agreement
     if elections is None or rounds is None:
         return NONE
-    coverage = coverage_text(rounds.samples, elections.epochs)
-    return f"{rounds.p50:g} (p50), {rounds.maximum:g} (max); {coverage}"
+    agreed = elections.epochs - elections.rounds_to_agreement[NEVER]
+    return f"{times_text(rounds, '', unit='')}; {coverage_text(agreed, elections.epochs)}"
 
 
 def _missed(run: ReportedRun) -> str:
