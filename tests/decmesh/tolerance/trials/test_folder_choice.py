@@ -38,7 +38,8 @@ def test_the_copy_must_reproduce_the_fault_free_run(finds_gains, folder, tmp_pat
     Path(".data/gains" if folder is Folder.COPY else ".data/hip/gains").touch()
     Path("law.py").write_text(LAW.format(finds_gains=finds_gains))
     Path("robot.toml").write_text(
-        'extends = "paper"\nrun = { duration_s = 0.5, tick_ms = 5 }\nboard.hip.controller = "law:Law"'
+        'extends = "paper"\nrun = { duration_s = 0.5, tick_ms = 5 }\n'
+        'board.hip.controller = "law:Law"'
     )
     assert choose_folder(simulated(load("robot.toml"))) == (folder, None)
 
