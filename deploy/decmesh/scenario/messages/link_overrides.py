@@ -18,9 +18,11 @@ def override_times(scenario: Scenario, parameter: str, *, only_milder: bool) -> 
     """
     schedule = scenario.rig.link_schedule
     events = schedule.events if schedule else [(e.tick, e.command) for e in scenario.events]
+    # Any board can lead, and the command of a leader's cables applies to all links.
+    of_leaders = [(e.tick, e.action.plain) for e in scenario.leader_events if not e.action.is_end]
     ticks = {
         tick
-        for tick, action in events
+        for tick, action in (*events, *of_leaders)
         if isinstance(action, LinkCommand) and not isinstance(action, FaultEnd | TraceStep)
         if not isinstance(action, LinkChange) or parameter in action.changes
         if not only_milder or _is_milder(scenario, action, parameter)

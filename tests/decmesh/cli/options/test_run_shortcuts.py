@@ -162,6 +162,8 @@ def test_an_unknown_scenario_cannot_be_printed() -> None:
         ('do = "loss"\nloss = 0.1\nduration_s = 5', (None, "90%", None), True),
         ('do = "loss"\nloss = 0.5\nduration_s = 5', (None, "10%", None), False),
         ('do = "heal"', (None, None, "2ms"), True),
+        ('do = "heal"\nlink = "leader"', (None, None, "2ms"), True),
+        ('do = "cut"\nlink = "leader"\nduration_s = 1', (None, "10%", "2ms"), False),
         ('do = "cut"\nlink = "knee-hip"\nduration_s = 1', (None, "10%", "2ms"), False),
     ],
 )
