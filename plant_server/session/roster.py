@@ -18,7 +18,6 @@ from protocol.robot.events import (
     LinkParameters,
     ReferenceChange,
     ReferenceOrder,
-    applies_to,
     encode_board_command,
     parameters_after,
 )
@@ -125,9 +124,11 @@ class Roster:
     def change(self, command: LinkCommand) -> None:
         """Apply a link command and notify the receivers of the affected links."""
         self._sides = None
-        concerned = {pair for pair in self.links if applies_to(command, *pair)}
+        concerned = self.links.keys() & (command.pairs or self.links)
+        distinct = {self.links[pair] for pair in concerned}
+        after = {link: parameters_after(command, link) for link in distinct}
         for pair in concerned:
-            self.links[pair] = parameters_after(command, self.links[pair])
+            self.links[pair] = after[self.links[pair]]
         for board in range(self.size):
             self._send_link_parameters(board, concerned)
 

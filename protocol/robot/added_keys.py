@@ -12,7 +12,7 @@ turning it on for a struct would drop defaults that existing digests include.
 """
 
 from functools import cache
-from typing import Any
+from typing import Annotated, Any, get_args, get_origin
 
 import msgspec
 from msgspec import NODEFAULT, Struct
@@ -42,7 +42,7 @@ def _prune(value: Any, written: Any) -> None:
 
 
 def _prune_table(struct: Struct, written: dict[str, Any]) -> None:
-    for name, key, omitted in _layout(type(struct)):
+    for _, name, key, omitted in _layout(type(struct)):
         value = getattr(struct, name)
         if value == omitted:
             written.pop(key, None)
@@ -51,9 +51,9 @@ def _prune_table(struct: Struct, written: dict[str, Any]) -> None:
 
 
 def _prune_array(struct: Struct, written: list[Any]) -> None:
-    first = 0 if struct.__struct_config__.tag is None else 1
-    places = zip(range(first, len(written)), _layout(type(struct)), strict=False)
-    for index, (name, _key, omitted) in reversed(list(places)):
+    for index, name, _, omitted in reversed(_layout(type(struct))):
+        if index >= len(written):
+            continue
         value = getattr(struct, name)
         if value == omitted and index == len(written) - 1:
             written.pop()
@@ -62,9 +62,27 @@ def _prune_array(struct: Struct, written: list[Any]) -> None:
 
 
 @cache
-def _layout(kind: type) -> list[tuple[str, str, Any]]:
-    """Return each field's attribute name, its key, and the value at which it is omitted."""
-    return [(field.name, field.encode_name, _omitted_value(field)) for field in fields(kind)]
+def _layout(kind: type[Struct]) -> list[tuple[int, str, str, Any]]:
+    """Return the fields that can be omitted, or contain one that can.
+
+    Each has its index in an array, its attribute name, its key, and the value that is omitted.
+    """
+    first = 0 if kind.__struct_config__.tag is None else 1
+    return [
+        (index, field.name, field.encode_name, omitted)
+        for index, field in enumerate(fields(kind), first)
+        if (omitted := _omitted_value(field)) is not NODEFAULT or not _is_plain(field.type)
+    ]
+
+
+def _is_plain(kind: Any) -> bool:
+    """Return whether a type consists of scalars only, as the links of each step of a trace do."""
+    origin, parts = get_origin(kind), get_args(kind)
+    if origin is Annotated:
+        return _is_plain(parts[0])
+    if origin in (tuple, list, dict) and parts:
+        return all(part is ... or _is_plain(part) for part in parts)
+    return any(kind is scalar for scalar in _SCALARS)
 
 
 def _omitted_value(field: FieldInfo) -> Any:

@@ -1,11 +1,27 @@
 #include "loop.h"
 
+#include "module_agent/c/commands.h"
 #include "module_agent/c/frame_writer.h"
 
 #define ANY_STATE (-1)
 
 static const frame_t ABSENT = {.size = 0};
 static const torque_frame_t NO_FRAME = {.tick = NO_TICK, .epoch = NO_EPOCH, .candidate = -1};
+
+static void take_command(board_t *board, PyObject *command) {
+  seen_t *now = &board->now;
+  Py_ssize_t size = command == NULL ? -1 : PyBytes_Size(command);
+  if (size <= 0)
+    return;
+  if (size > (Py_ssize_t)sizeof now->command) {
+    PyErr_SetString(PyExc_ValueError, "a command is longer than a frame");
+    return;
+  }
+  memcpy(now->command, PyBytes_AS_STRING(command), (size_t)size);
+  now->command_size = (uint32_t)size;
+  if (!obey_command(board))
+    board->refused[REFUSED_MALFORMED]++;
+}
 
 /* Give a board what it would read from its observation. */
 static void observe(loop_t *loop, int index) {
@@ -19,6 +35,8 @@ static void observe(loop_t *loop, int index) {
     int64_t incarnation = incarnation_of(loop->boards[other]);
     now->neighbours[i] = (neighbour_t){incarnation, loop->joints[other].completed_tick, 1};
   }
+  if (loop->link_steps.commands != NULL)
+    take_command(board, PyList_GetItem(loop->link_steps.commands, index));
 }
 
 static void announce_bus_arrivals(loop_t *loop) {

@@ -2,6 +2,7 @@
 #include "step.h"
 
 #define TIPPING_EVENT (-1)
+#define LINK_STEP_EVENT (-2)
 
 typedef struct { /* `EventRow` */
   int64_t tick, joint;
@@ -99,6 +100,24 @@ static bool close_tick(loop_t *loop) {
   return true;
 }
 
+/* Let Python apply the link step that is due, if any. Returns false if it must run the tick. */
+static bool apply_link_step(loop_t *loop) {
+  link_steps_t *steps = &loop->link_steps;
+  long long tick = loop->progress->tick;
+  if (steps->apply == NULL || tick < steps->tick)
+    return true;
+  PyObject *result = PyObject_CallFunction(steps->apply, "L", tick), *commands;
+  int is_applied;
+  if (result != NULL && result != Py_None &&
+      PyArg_ParseTuple(result, "pO!L", &is_applied, &PyList_Type, &commands, &steps->tick)) {
+    steps->commands = Py_NewRef(commands);
+    if (is_applied)
+      log_event(loop, (event_t){tick, LINK_STEP_EVENT, 0.0});
+  }
+  Py_XDECREF(result);
+  return steps->commands != NULL;
+}
+
 static bool continues(const loop_t *loop, int64_t stop_tick) {
   const simulated_body_t *body = loop->body;
   return loop->progress->tick < stop_tick && !body->status->fallen && !body->status->diverged;
@@ -117,9 +136,12 @@ bool loop_run(loop_t *loop, int64_t stop_tick) {
       break;
     if (loop->remote != NULL && !step_remote_boards(loop))
       break;
+    if (!apply_link_step(loop))
+      break;
     log_state(loop);
     if (loop->steps == NULL && loop->remote == NULL)
       step_boards(loop);
+    Py_CLEAR(loop->link_steps.commands);
     if (PyErr_Occurred())
       return false;
     progress->is_open = needs_mode_change(loop);

@@ -46,6 +46,12 @@ typedef struct { /* `Cable` */
 typedef struct steps steps_t;   /* `step.h` */
 typedef struct remote remote_t; /* `remote.c` */
 
+typedef struct {      /* `LinkSteps` */
+  PyObject *apply;    /* NULL if the stretch has no commands */
+  long long tick;     /* of the next call */
+  PyObject *commands; /* by board, while the boards step through the tick of a call; else NULL */
+} link_steps_t;
+
 enum { SENSOR_TABLES = 3 }; /* that a reading changes: boards, faults and fault memory */
 
 typedef struct {
@@ -58,6 +64,7 @@ typedef struct {
   simulated_body_t *body;
   steps_t *steps;   /* NULL without step boards. With them, `boards` has only the holders. */
   remote_t *remote; /* NULL in an in-process run. Otherwise `boards` has no board. */
+  link_steps_t link_steps;
   sensors_t sensors;
   size_t sensor_bytes[SENSOR_TABLES];
   motor_t *motors;
@@ -67,8 +74,8 @@ typedef struct {
 } loop_t;
 
 /* Run until `stop_tick` or the end of the motion. If a board's state calls for another mode of its
- * joint, return with that tick open; the next call closes it. Returns false if a board or the
- * body's step has raised a Python exception. */
+ * joint, return with that tick open; the next call closes it. Returns false if a board, a link step
+ * or the body's step has raised a Python exception. */
 bool loop_run(loop_t *loop, int64_t stop_tick);
 
 static inline int64_t incarnation_of(const board_t *board) {

@@ -5,9 +5,9 @@
 
 The Python objects own the state: each call copies it to C and back, so the two can alternate
 freely. Python runs the ticks in which a command is executed or sent to a board, a board is
-admitted or a motor fault ends. It also brakes and releases joints, which interrupts a tick but does
-not end a block. With step boards, Python runs that whole tick, and the others that `step_transfer`
-names.
+admitted or a motor fault ends; `link_steps` has the exception for a trace. It also brakes and
+releases joints, which interrupts a tick but does not end a block. With step boards, Python runs
+that whole tick, and the others that `step_transfer` names.
 The counters and rounds in the plant's `telemetry` omit the native ticks. Only the plant process
 reads them, and it does not use this loop.
 """
@@ -25,6 +25,7 @@ from plant_server.body.table import layout
 from plant_server.native.block import Block, Detail, Stretch
 from plant_server.native.bus_log import BusTickRow
 from plant_server.native.events import record_events
+from plant_server.native.link_steps import LinkSteps
 from plant_server.native.obstacle import LOOP_AVAILABLE, loop_obstacle
 from plant_server.native.transfer import (
     cable_table,
@@ -63,13 +64,22 @@ class NativeLoop:
         self._ticks_max = max(1, BLOCK_STEPS_MAX // (self._plant.size * scenario.run.substeps))
 
     def advance(self, ticks_max: int, detail: Detail = Detail.NUMBERS) -> Block | None:
-        """Like `run`, but stop before the next command in the plant's queue."""
-        due_tick = self._plant.command_queue.next_tick
-        if due_tick is not None:
-            ticks_max = min(ticks_max, due_tick - self._plant.tick)
-        return self.run(ticks_max, detail)
+        """Like `run`, but stop before the next command in the plant's queue.
 
-    def run(self, ticks_max: int, detail: Detail = Detail.NUMBERS) -> Block | None:
+        With `Detail.NUMBERS`, a block includes the steps of a trace. Ctrl-C can interrupt their
+        Python code and lose the block, which the callers that need records must keep.
+        """
+        plant = self._plant
+        if (due_tick := plant.command_queue.next_tick) is None:
+            return self.run(ticks_max, detail)
+        is_plain = detail is Detail.NUMBERS and plant.bus is None and self._steps is None
+        if is_plain and due_tick > plant.tick and plant.command_queue.starts_with_trace_step:
+            return self.run(ticks_max, detail, follows_trace=True)
+        return self.run(min(ticks_max, due_tick - plant.tick), detail)
+
+    def run(
+        self, ticks_max: int, detail: Detail = Detail.NUMBERS, *, follows_trace: bool = False
+    ) -> Block | None:
         """Run at most so many ticks; return None if the run is over or Python must run a tick.
 
         If an exception such as Ctrl-C interrupts custom code, the next call raises it.
@@ -86,9 +96,12 @@ class NativeLoop:
         stop_tick = min(plant.tick + min(ticks_max, self._ticks_max), plant.config.run.ticks)
         block = Block(plant.tick, plant.size, None if plant.bus is None else plant.bus.layout)
         plant.start_tick()
-        is_open = self._run_stretch(block, stop_tick, detail, is_open=False)
+        run_stretch = partial(
+            self._run_stretch, block, stop_tick, detail, follows_trace=follows_trace
+        )
+        is_open = run_stretch(is_open=False)
         while is_open and self._twin.interruption is None:
-            is_open = self._run_stretch(block, stop_tick, detail, is_open=True)
+            is_open = run_stretch(is_open=True)
         block.ticks = plant.tick - block.first_tick
         if is_open:
             drop_open_tick(block, sum(map(len, self._twin.scenario.adjacency)))
@@ -146,7 +159,9 @@ class NativeLoop:
             return True
         return isinstance(board, BoardInC) and board.next_tick == self._plant.tick
 
-    def _run_stretch(self, block: Block, stop_tick: int, detail: Detail, *, is_open: bool) -> bool:
+    def _run_stretch(
+        self, block: Block, stop_tick: int, detail: Detail, *, follows_trace: bool, is_open: bool
+    ) -> bool:
         """Call the C code once; return whether it left a tick open for a change of joint modes."""
         plant, run, first_tick = self._plant, self._plant.config.run, self._plant.tick
         body = NativeBody(plant.body, plant.disturbances, plant.platform)
@@ -157,6 +172,9 @@ class NativeLoop:
         in_c = partial(
             loop_core.run, body.capsule, boards, tables, bus, settings, stop_tick, detail
         )
+        link_steps = LinkSteps(plant)
+        if follows_trace:
+            in_c = partial(in_c, (), (), link_steps.callback)
         stretch = Stretch._make(call_boards(in_c) if self._twin.has_private_modules else in_c())
         body.store()
         is_open = import_plant(plant, tables)
@@ -164,7 +182,7 @@ class NativeLoop:
             import_bus(plant.bus, bus, len(stretch.bus_ticks) // layout(BusTickRow).size)
         plant.latest = [decode(TorqueFrame, frame) if frame else None for frame in stretch.latest]
         block.extend(stretch)
-        record_events(plant, block, first_tick, stretch.events)
+        record_events(plant, block, first_tick, stretch.events, link_steps.applied)
         if is_open:
             self._twin.collect_failures()
         if is_open and self._twin.interruption is None:
