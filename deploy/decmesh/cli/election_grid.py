@@ -6,6 +6,7 @@ so it is current, and a robot on another machine has it too.
 
 from collections.abc import Sequence
 from functools import partial
+from math import inf
 
 from rich.table import Table
 from rich.text import Text
@@ -14,11 +15,12 @@ from decmesh.live.latest_totals import LatestTotals
 from decmesh.live.live_timeline import ElectionTotals
 from decmesh.text.consensus_rows import (
     Rows,
-    agreed_by_rounds,
     agreement_rows,
     labelled,
     leg_rows,
+    median_and_max,
     outcome_text,
+    ranked_rounds,
     times_text,
 )
 from decmesh.text.leader_rows import INDENT, LEADERS
@@ -74,13 +76,16 @@ def _total_rows(totals: ElectionTotals, *, verbose: bool) -> Rows:
 
 
 def _brief_rows(totals: ElectionTotals) -> Rows:
-    """Yield the maxima only: of rounds and latency, and of the overlaps and gaps."""
+    """Yield the longest overlap and gap, and the maxima of rounds and latency, or their medians."""
     consensus = totals.consensus
     text = totals.omission or outcome_text(consensus["epochs"], totals.failed)
     if latency := consensus.get("latency_ms"):
-        rounds = counted(max(agreed_by_rounds(consensus)), "round")
-        time = "" if latency["max"] is None else f", {latency['max']:,.10g} ms"
-        text += f"; agreed in at most {rounds}{time}"
+        median, maximum = median_and_max(ranked_rounds(consensus))
+        median_ms, maximum_ms = median_and_max(latency)
+        if maximum < inf:
+            text += f"; agreed in at most {counted(int(maximum), 'round')}, {maximum_ms:,.10g} ms"
+        elif median < inf:
+            text += f"; median {counted(int(median), 'round')}, {median_ms:,.10g} ms"
     yield "Consensus", text
     lines = [line for line in totals.leader_lines if not line.startswith(INDENT)]
     yield from labelled(LEADERS, lines[1:] or lines)

@@ -32,7 +32,7 @@ class ElectionTally:
         self._contested_ms.update(ms for ms in contested_ms.tolist() if not isnan(ms))
         self.failed += int(completed.failed(election).sum())
 
-    def figures(self, due_epochs: int = 0) -> dict[str, Any]:
+    def figures(self, due_epochs: int) -> dict[str, Any]:
         """Return the totals, under the keys that `summary.json` has in `consensus`.
 
         `due_epochs` includes the epochs without a board.
@@ -41,6 +41,7 @@ class ElectionTally:
         return {
             **self._totals,
             "rounds_to_agreement": {**self._rounds},
+            "time_to_leader_samples": due_epochs,
             "latency_ms": finite_json(with_failures(self._latencies_ms, failures)),
             "contested_latency_ms": counted_percentiles(self._contested_ms),
         }

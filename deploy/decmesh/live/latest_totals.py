@@ -150,4 +150,5 @@ def _leg_totals(side: str, run: Trajectory, span: range) -> ElectionTotals:
         **{field.name: getattr(completed, field.name)[counts] for field in fields(Epochs)}
     )
     tally.add(election, part, election_latency(run, completed).agreement_ms[counts])
-    return ElectionTotals(side, tally.failed, tally.figures(), count, lines)
+    due_epochs = max(span.stop // election.period_ticks + -span.start // election.period_ticks, 0)
+    return ElectionTotals(side, tally.failed, tally.figures(due_epochs), count, lines)

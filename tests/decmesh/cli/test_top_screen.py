@@ -6,6 +6,7 @@ import pytest
 from msgspec.structs import replace
 from rich.console import Console
 
+from decmesh.cli.election_grid import _brief_rows
 from decmesh.cli.top_screen import TopScreen
 from decmesh.launch.status_counters import ROUTINE
 from decmesh.live.live_timeline import NO_SPOOL, ElectionTotals
@@ -20,7 +21,7 @@ COLUMNS, ROWS = 80, 24
 CONSENSUS = {
     "epochs": 12,
     "rounds_to_agreement": {"2": 6, "5": 1, "never": 5},
-    "latency_ms": {"p50": 2.0, "p99": 5.0, "max": 5.0},
+    "latency_ms": {"p50": 2.0, "p99": None, "max": None},
 }
 
 
@@ -54,12 +55,12 @@ def totals(side="", failed=5):
 def test_the_rows_are_those_of_a_result(robot):
     assert shown(robot, [totals()])[1:6] == [
         "Consensus 7 of 12 elections succeeded",
-        "Rounds median 2, max 5 to agreement (7 of 12 elections)",
-        "Latency median 2 ms, max 5 ms to agreement (simulated, 7 of 12)",
+        "Rounds median 2 to agreement (7 of 12 elections)",
+        "Latency median 2 ms to agreement (simulated); 5 of 12 never agreed",
         "Leaders exactly one for 90 % of the time, never several",
         "no leader for 120 ms at 1 s",
     ]
-    assert "p50 2, p99 5, max 5 ms" in shown(robot, [totals()], verbose=True)
+    assert "p50 2 ms; p99, max: never" in shown(robot, [totals()], verbose=True)
 
 
 @pytest.mark.parametrize(
@@ -130,7 +131,7 @@ def test_two_legs_with_faults_on_all_links_need_no_scrolling(robot):
     robot = replace(robot, boards=boards, links=links)
     lines = shown(robot, [totals(side, failed) for failed, side in enumerate(SIDES)])
     assert lines[3:5] == [
-        "Right leg 11 of 12 elections succeeded; agreed in at most 5 rounds, 5 ms",
+        "Right leg 11 of 12 elections succeeded; median 2 rounds, 2 ms",
         "Leaders no leader for 120 ms at 1 s",
     ]
     assert lines[-3:] == [
@@ -138,6 +139,19 @@ def test_two_legs_with_faults_on_all_links_need_no_scrolling(robot):
         "all other links: loss 20 %",
         "press q to quit",
     ]
+
+
+@pytest.mark.parametrize(
+    ("never", "median_ms", "max_ms", "ending"),
+    [(0, 2.0, 5.0, "succeeded; agreed in at most 5 rounds, 5 ms"), (8, None, None, "succeeded")],
+)
+def test_a_brief_row_has_only_finite_figures(never, median_ms, max_ms, ending):
+    consensus = {
+        "epochs": 7 + never,
+        "rounds_to_agreement": {"2": 6, "5": 1, "never": never},
+        "latency_ms": {"p50": median_ms, "max": max_ms},
+    }
+    assert next(_brief_rows(ElectionTotals("", never, consensus)))[1].endswith(ending)
 
 
 def test_twelve_modules_with_loss_and_an_unplugged_board_need_no_scrolling(robot):

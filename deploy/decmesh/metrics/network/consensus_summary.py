@@ -1,6 +1,7 @@
 """Election statistics and latency: the key `consensus` of `summary.json`."""
 
 from collections import Counter
+from collections.abc import Mapping
 from math import inf
 from typing import NamedTuple
 
@@ -9,6 +10,7 @@ import numpy as np
 from decmesh.metrics.network.election_latency import ElectionLatency, PlantWaiting
 from decmesh.metrics.network.latency import spread
 from decmesh.metrics.network.time_to_leader import TimeToLeader
+from decmesh.metrics.posture.indices import NEVER
 from decmesh.tabular.columns import Flags, Floats, Integers
 from decmesh.tabular.percentiles import histogram_percentiles
 
@@ -120,6 +122,12 @@ def ranked_percentiles(
     measured = values[~failed & ~np.isnan(values)]
     counts = Counter[float](measured.tolist())
     return with_failures(counts, int(failed.sum()) + max(due_epochs - len(values), 0))
+
+
+def rounds_percentiles(histogram: Mapping[str, int], due_epochs: int) -> Percentiles | None:
+    """Return `ranked_percentiles` for the histogram `rounds_to_agreement` of a summary."""
+    agreed = Counter[float]({int(key): n for key, n in histogram.items() if key != NEVER})
+    return with_failures(agreed, max(due_epochs, sum(histogram.values())) - agreed.total())
 
 
 def with_failures(counts: Counter[float], failures: int) -> Percentiles | None:

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 from matplotlib.figure import Figure as Drawing
 
+from decmesh.metrics.network.latency import PERCENTILES
 from decmesh.plots.drawing import board_colour
 from decmesh.recording.changing_body import used_joints
 from decmesh.recording.epochs import NOT_KNOWN
@@ -23,6 +24,7 @@ from decmesh.report.sections.run_table import (
     spread_cells,
 )
 from decmesh.tabular.columns import Floats
+from decmesh.tabular.percentiles import percentiles
 from decmesh.text.consensus_rows import leader_figures
 
 QUANTITIES = {
@@ -34,6 +36,7 @@ QUANTITIES = {
     "bytes_per_election": ("bytes", ","),
 }
 """Label and number format of each quantity in `LatencySummary`."""
+ALL_BOARDS = "all boards"
 PER_BOARD_IN_REALTIME = "The Realtime section has the rounds and decision times of each board."
 
 
@@ -163,16 +166,18 @@ def _rounds_table(runs: Sequence[ReportedRun], electing: Sequence[ReportedRun]) 
             (joint, run.epochs.known_after[run.epochs.members[:, board], board])
             for board, joint in enumerate(run.joints)
         ]
-        for name, rounds in [*by_board, ("all boards", run.epochs.rounds_to_agreement)]:
+        for name, rounds in [*by_board, (ALL_BOARDS, run.epochs.rounds_to_agreement)]:
+            due = max(run.analysis.due_epochs if name == ALL_BOARDS else 0, len(rounds))
             agreed = rounds[rounds != NOT_KNOWN].astype(np.float64)
-            cells = [name, *spread_cells(agreed, "g"), str(len(rounds) - len(agreed))]
-            rows.append((run, cells))
+            ranked = np.append(agreed, np.full(due - len(agreed), np.inf))
+            cells = [f"{n:g}" for n in percentiles(ranked, PERCENTILES)] if due else [NONE] * 4
+            rows.append((run, [name, f"{due:,}", *cells, str(due - len(agreed))]))
     return run_table(
         runs,
         "Rounds to agreement",
         "Rounds from the start of an election until a board, or every board, held the agreed "
-        "value. The last column counts elections in which it never did. These values are "
-        "deterministic for a given scenario and seed.",
+        "value. The last column counts the epochs in which it never did, which rank as infinite. "
+        "These values are deterministic for a given scenario and seed.",
         ["board", *SPREAD_HEADER, "never"],
         rows,
     )
