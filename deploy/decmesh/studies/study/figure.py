@@ -46,8 +46,8 @@ from decmesh.studies.study.groups import StudyGroup, group_of, grouped, is_lower
 from decmesh.studies.study.intervals import mean_interval
 from decmesh.studies.study.key_scale import KeyScale
 from decmesh.studies.study.outages import misses_outage
+from decmesh.studies.study.repeats import SEED
 from decmesh.studies.study.requirements import results_in
-from decmesh.studies.study.run import SEED
 from decmesh.studies.study.table import LOWER_BOUND, MISSED_OUTAGE, marks
 from decmesh.studies.study.task import Row
 from plant_server.session.record import FELL
@@ -296,7 +296,8 @@ def _fall_line(axes: Axes, x: KeyScale, rows: Sequence[Row], **line_style: Any) 
 def _drawn_fall_rate(group: StudyGroup) -> FallRate | None:
     """Return the fall rate of a group. As for any measure, a single run gets no bar."""
     rate = group.fall_rate
-    return rate._replace(low=rate.rate, high=rate.rate) if rate and group.runs == 1 else rate
+    is_single = group.runs - group.repeats <= 1
+    return rate._replace(low=rate.rate, high=rate.rate) if rate and is_single else rate
 
 
 def _line(axes: Axes, x: KeyScale, rows: Sequence[Row], name: str, **line_style: Any) -> None:

@@ -17,12 +17,14 @@ from decmesh.metrics.measures.signals import is_signal_measure
 from decmesh.metrics.measures.table import SIGNED
 from decmesh.metrics.posture.indices import split_side
 from decmesh.scenario.requirements import FRACTIONS
+from decmesh.studies.study.repeats import counted_once
 from decmesh.studies.study.task import Row
 from decmesh.tabular.confidence import CONFIDENCE, clopper_pearson
 
 
 def mean_interval(runs: Sequence[Row], name: str) -> tuple[float, float] | None:
-    """Return the interval from runs that all have a value; None for a single run."""
+    """Return the interval from runs that all have a value; None for a single distinct run."""
+    runs = counted_once(runs)
     values = [float(run[name]) for run in runs]
     if len(values) <= 1 or not all(map(isfinite, values)):
         return None

@@ -10,7 +10,7 @@ from matplotlib.ticker import LogLocator, MaxNLocator, NullFormatter
 from decmesh.plots.axis_labels import key_label
 from decmesh.plots.figures import STYLE
 from decmesh.plots.text_size import drawable, folded, width_in
-from decmesh.studies.study.run import SEED
+from decmesh.studies.study.repeats import SEED
 
 LOG_RATIO_MIN = 20.0
 """Positive values that span at least this ratio get a logarithmic axis."""

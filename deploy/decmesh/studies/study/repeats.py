@@ -1,0 +1,43 @@
+"""Runs that repeat one another, because the seed has no effect. They count once as evidence.
+
+The seeds of a point are repeats only if all of them give the same row. If just some do, they are
+independent samples with a frequent outcome, and merging them would inflate the rate of a rare one.
+The whole row is compared, because equal motion does not imply equal elections.
+"""
+
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+from decmesh.studies.study.design import Point
+from decmesh.studies.study.requirements import EVIDENCE
+from decmesh.sweep.journal import DIGEST
+
+SEED = "run.seed"
+REPEAT = "repeat"
+"""Key in the evidence of a row, which adds no column to `runs.csv`."""
+
+
+def mark_repeats(runs: Iterable[tuple[Point, dict[str, Any]]]) -> None:
+    """Mark all rows of a point but the first, if they differ only in their seed."""
+    by_point: dict[str, list[dict[str, Any]]] = {}
+    for point, row in runs:
+        if EVIDENCE in row:
+            by_point.setdefault(repr(_without_seed(point)), []).append(row)
+    for first, *others in by_point.values():
+        if all(_without_seed(row) == _without_seed(first) for row in others):
+            for row in others:
+                row[EVIDENCE] = row[EVIDENCE] | {REPEAT: True}
+
+
+def is_repeat(row: dict[str, Any]) -> bool:
+    """Return whether `mark_repeats` has found that an earlier row has the same run."""
+    return REPEAT in row.get(EVIDENCE, ())
+
+
+def counted_once(runs: Sequence[dict[str, Any]]) -> Sequence[dict[str, Any]]:
+    """Omit the repeats. If `runs` lacks the original, the first one stands for it."""
+    return [run for run in runs if not is_repeat(run)] or runs[:1]
+
+
+def _without_seed(values: dict[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in values.items() if key not in (SEED, DIGEST)}
