@@ -22,7 +22,7 @@ from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.traces.files import FILES_CACHED
 from decmesh.scenario.traces.gaps import INTERVALS_MIN
 from decmesh.scenario.traces.samples import Sample, Trace
-from decmesh.scenario.traces.steps import is_short, sample_state, whole_ticks_s
+from decmesh.scenario.traces.steps import RUNS_CACHED, is_short, sample_state, whole_ticks_s
 
 WINDOW_S, WINDOW_SAMPLES = 1.0, 20
 OUTAGE_FACTOR, OUTAGE_MARGIN_S = 2.0, 0.025
@@ -56,6 +56,7 @@ class UnusedPart(NamedTuple):
 
 
 @lru_cache(maxsize=FILES_CACHED)
+@lru_cache(maxsize=RUNS_CACHED)
 def untested_part(
     trace: Trace,
     ticks: int,
