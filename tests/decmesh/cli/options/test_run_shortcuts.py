@@ -176,7 +176,8 @@ def test_an_option_that_weakens_a_test_is_rejected(event, options, is_weakened, 
         with pytest.raises(typer.BadParameter, match="a pass would prove too little"):
             load_with_shortcuts(*arguments, is_test=not require)
     else:
-        assert load_with_shortcuts(*arguments, is_test=not require).scenario.events
+        scenario = load_with_shortcuts(*arguments, is_test=not require).scenario
+        assert scenario.events or scenario.leader_events
 
 
 def test_a_shortened_run_with_events_gets_a_note(capsys: pytest.CaptureFixture[str]) -> None:
