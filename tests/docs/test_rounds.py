@@ -8,7 +8,8 @@ import pytest
 from typer.testing import CliRunner
 
 from decmesh.cli.application import app
-from tests.docs.documents import CHAPTERS, FENCE, Block, blocks, section
+from tests.decmesh.stability.ping_logs import round_trips, write_log
+from tests.docs.documents import CHAPTERS, FENCE, ROOT, Block, blocks, section, session
 from tests.docs.shell import check, check_session, run_blocks
 
 pytestmark = pytest.mark.slow
@@ -47,6 +48,20 @@ def test_the_study_confirms_the_recommended_rounds_of_both_protocols(tmp_path: P
     recommended = ",".join(re.findall(r"^recommended: (\d+) rounds", printed[0], re.MULTILINE))
     assert f"election.rounds={recommended}'" in steps[-2].text
     assert len([*tmp_path.glob("runs/*/runs.png")]) == 1
+
+
+def test_a_ping_log_leads_to_a_tested_setting(tmp_path: Path) -> None:
+    page = tmp_path / "section.md"
+    page.write_text(section(ROUNDS, "Rounds for your own network"), encoding="utf-8")
+    ping, *steps = blocks(page)
+    write_log(tmp_path / "wifi.txt", round_trips("wifi", 3000, seed=1))
+    printed = run_blocks(steps, tmp_path)
+    check(steps, printed)
+    assert re.findall(r"; use (.*)", printed[0])[0] in steps[2].text
+    (shown,) = (each for each in blocks(ROOT / "README.md") if each.text.startswith("$ ping"))
+    commands = [each.text for each in session(shown) if each.kind == "bash"]
+    assert commands == [ping.text, steps[0].text, steps[2].text]
+    check(session(shown)[1:], printed)
 
 
 @pytest.mark.processes

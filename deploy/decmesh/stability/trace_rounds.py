@@ -1,29 +1,37 @@
 """The rounds that `check` recommends for a trace, from a replay of the whole trace.
 
-Rule 1: an outage can outlast the election period, and in fail-operational mode it isolates the
-        winner. More rounds remove neither, so the goal is 1 in 1,000 more than those failures,
-        whichever board wins.
-Rule 2: the period stays, and a longer one is only named. It is recommended if most elections fail
-        without it.
+Rule 1: the rounds are chosen for the *rest* of the trace: the elections whose period has no part
+        in an outage that is longer than a period. Rounds could save only those at its end.
+        In fail-operational mode, shorter outages isolate the winner. The goal is 1 in 1,000 more
+        than the failures that remain with the most rounds, whichever board wins.
+Rule 2: the period stays, and a longer one is only named. It is recommended if most elections of
+        the rest fail without it.
 Rule 3: rates are those of the worst-placed winner, because a body favours some of its boards.
-        Percentiles are those of all winners. Events are not counted.
+        Percentiles are those of all winners. Events are not counted. Of two legs, the one that
+        needs more rounds counts.
 Rule 4: the starts overlap, so a trace is evidence only for as many elections as it has periods.
+Rule 5: `keep-last` discards each epoch with a late or lost frame, so more rounds fail more often.
+        The figures are those of `each-side`, which is recommended if the trace has such a frame.
 """
 
 from collections.abc import Mapping
-from functools import cache, partial
+from functools import cache
+from math import ceil
 from typing import NamedTuple
 
 import numpy as np
 
+from decmesh.recording.legs import leg_scenario
 from decmesh.scenario.traces.constant_links import constant_links
 from decmesh.scenario.traces.loops import Loop
+from decmesh.scenario.traces.steps import median_state
 from decmesh.stability import trace_replay
-from decmesh.stability.election_network import BOARDS_MAX, Booleans
+from decmesh.stability.election_network import BOARDS_MAX, Booleans, rounds_needed
 from decmesh.stability.expired_samples import expired_sample
 from decmesh.stability.loss_rounds import is_wired_built_in
 from decmesh.stability.recommended_rounds import LESS_LOSS, Recommendation, with_cost
-from decmesh.stability.rounds import round_overrides, rounds_after_fault
+from decmesh.stability.rounds import round_overrides
+from decmesh.stability.trace_outages import long_outages, outage_lengths, silences, touches
 from decmesh.stability.trace_replay import NEVER, Ticks, TraceReplay, fewest_rounds
 from decmesh.stability.tree_flooding import THOUSANDTH
 from decmesh.tabular.columns import Floats
@@ -36,27 +44,54 @@ from protocol.robot.occupancy import fixed_robot, scheduled_modules
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import all_pairs
 
+ELECTIONS = 3000
+"""Without a failure, this many bound the rate at 1 in 1,000 with 95 % confidence."""
 MOST_FAIL = 0.5
+EACH_SIDE = "election.incomplete=each-side"
+
+
+class Percentiles(NamedTuple):
+    """The time to agreement. As in a run, it is None if the recommended rounds do not reach it."""
+
+    rounds_p50: int | None
+    rounds_p99: int | None
+    latency_p50_ms: float | None
+    latency_p99_ms: float | None
 
 
 class TraceElections(NamedTuple):
     """The elections of a whole trace. Each rate is that of the worst-placed winner."""
 
     trace_s: float
-    rounds_p50: int | None
-    """The median rounds to agreement, whatever the scenario's; None if the boards never agree."""
-    rounds_p99: int | None
+    whole: Percentiles
+    rest: Percentiles
+    """Without the elections near a long outage."""
     failed: float
     """The rate with the scenario's rounds."""
+    most_fail: bool
+    """Whether those rounds fail most elections of the rest, even for the best-placed winner."""
     failed_recommended: float
+    failed_rest: float
+    """The rate with the recommended rounds, without the elections near a long outage."""
+    long_outages: int
+    """The number of outages that split the network for longer than an election period."""
+    longest_outage_s: float
+    """The longest of them; 0 if there is none."""
+    in_outages: float
+    """The part of `failed_recommended` that they cause."""
     isolated: float
-    """The rate at which an outage isolates the winner."""
+    """The part in which a shorter outage isolates the winner."""
     beyond_period: float
-    """The rate at which an election takes longer than its period."""
+    """The part in which another election takes longer than its period."""
     longer_period: tuple[str, ...]
-    """The overrides that reduce that rate to 1 in 1,000; empty if none are needed or found."""
+    """The overrides that leave only the isolation; empty if none are needed or found."""
     unseen_bound: float
     """The rate, at 95 % confidence, of failures that a trace of this length can miss."""
+    needed_s: float
+    """The length of a trace with which that bound is 1 in 1,000."""
+
+
+Replayed = tuple[Recommendation, TraceElections]
 
 
 def replay_obstacle(scenario: Scenario) -> str | None:
@@ -65,9 +100,7 @@ def replay_obstacle(scenario: Scenario) -> str | None:
     obstacles = {
         "own timers": election.has_own_timers,
         election.active_protocol.description: not election.active_protocol.is_modelled,
-        "'keep-last'": election.incomplete == "keep-last",
         "a bus": scenario.bus is not None,
-        "two legs": scenario.has_two_legs,
         "attached modules": any(scheduled_modules(scenario)),
         "loss bursts": any(link.burst_start for link in links),
         f"over {BOARDS_MAX} boards": len(scenario.built_in) > BOARDS_MAX,
@@ -75,56 +108,110 @@ def replay_obstacle(scenario: Scenario) -> str | None:
     return next((text for text, applies in obstacles.items() if applies), None)
 
 
-def trace_rounds(
-    scenario: Scenario, loops: Mapping[Link, Loop]
-) -> tuple[Recommendation, TraceElections] | None:
+def trace_rounds(scenario: Scenario, loops: Mapping[Link, Loop]) -> Replayed | None:
     """Replay the traces of a robot's links; None if the replay does not apply."""
     if not (loops and is_wired_built_in(scenario)) or replay_obstacle(scenario):
         return None
-    robot, election = fixed_robot(scenario), scenario.election
-    if loops.keys().isdisjoint(all_pairs(robot.adjacency)) or expired_sample(scenario):
+    if not scenario.has_two_legs:
+        return _of_network(scenario, loops)
+    legs = []
+    for leg, boards in enumerate(scenario.legs):
+        own = {(a - boards[0], b - boards[0]): loop for (a, b), loop in loops.items()}
+        legs.append(_of_network(leg_scenario(scenario, leg), own))
+    return max(
+        filter(None, legs),
+        key=lambda leg: (leg[0].rounds or np.inf, leg[1].failed_recommended),
+        default=None,
+    )
+
+
+def _of_network(scenario: Scenario, loops: Mapping[Link, Loop]) -> Replayed | None:
+    robot, election, tick_s = fixed_robot(scenario), scenario.election, scenario.run.tick_s
+    loops = {pair: loops[pair] for pair in all_pairs(robot.adjacency) if pair in loops}
+    if not loops or expired_sample(scenario):
         return None
     replay = _replay(scenario, robot, loops)
     isolated, limit = _isolated(robot, replay), replay.rounds_max
-
-    least = max(election.rounds, rounds_after_fault(scenario) or 0)
+    least = max(election.rounds, _detour_rounds(robot, loops))
+    split = long_outages(replay, election.period_ticks)
+    rest, whole = ~touches(split, replay.starts, election.period_ticks), slice(None)
+    if not rest.any():  # The outages leave no period, so they are the trace's normal state.
+        split[:], rest[:] = False, True
 
     @cache
-    def rates(rounds: int) -> Floats:
-        failed = replay.failed(election.active_protocol, rounds)
-        failed |= isolated.take(replay.starts + rounds, axis=0, mode="wrap")
-        return np.asarray(failed.mean(axis=0))
+    def failed(rounds: int) -> Booleans:
+        unreached = replay.failed(election.active_protocol, rounds)
+        return unreached | isolated.take(replay.starts + rounds, axis=0, mode="wrap")
 
-    def rate(rounds: int, floors: Floats | float = 0.0) -> float:
-        return float((rates(rounds) - floors).max())
+    def rates(rounds: int, rows: Booleans | slice = rest) -> Floats:
+        return np.asarray(failed(rounds)[rows].mean(axis=0))
 
-    def fewest(floors: Floats, most: int) -> int | None:
-        return fewest_rounds(partial(rate, floors=floors), least, max(most, least))
+    def fewest(floors: Floats, most: int, rows: Booleans | slice = rest) -> int | None:
+        return fewest_rounds(lambda r: (rates(r, rows) - floors).max(), least, max(most, least))
 
     fitting = min(election.period_ticks - 1, limit)
-    most = fitting if rate(fitting) <= MOST_FAIL else limit
+    most = fitting if rates(fitting).max() <= MOST_FAIL else limit
     rounds = fewest(rates(most), most) or max(most, least)
-    isolation = np.minimum(isolated.mean(axis=0), rates(most))
-    beyond_period = rate(most, isolation)
-    longer = fewest(isolation, limit) if beyond_period > THOUSANDTH else None
-    trace_ticks = min(loop.ticks for loop in loops.values())
-    ranked = percentiles(replay.agreed.astype(float).ravel(), (50, 99))
-    p50, p99 = (None if each == NEVER else int(each) for each in ranked)
+    rounds = election.active_protocol.rounds_in_fitting_period(rounds)
+    is_isolated = isolated.take(replay.starts + rounds, axis=0, mode="wrap")
+    in_outages = _share(failed(rounds) & ~rest[:, None])
+    beyond_period = _share(failed(rounds) & failed(most) & ~is_isolated & rest[:, None])
+    longer = None
+    if in_outages + beyond_period > THOUSANDTH:
+        longer = fewest(isolated.mean(axis=0), limit, whole)
+    if longer and _share(failed(rounds)) <= _share(failed(longer)) + THOUSANDTH:
+        longer = None
+    trace_ticks, lengths = min(loop.ticks for loop in loops.values()), outage_lengths(split)
+    passes = max(replay.ticks // max(loop.ticks for loop in loops.values()), 1)
+    period_ticks = max(election.period_ticks, rounds + 1)
     figures = TraceElections(
-        trace_ticks * scenario.run.tick_s,
-        rounds_p50=p50,
-        rounds_p99=p99,
-        failed=rate(election.rounds),
-        failed_recommended=rate(rounds),
-        isolated=float(isolation.max()),
+        trace_ticks * tick_s,
+        whole=_percentiles(replay.agreed, rounds, tick_s),
+        rest=_percentiles(replay.agreed[rest], rounds, tick_s),
+        failed=_share(failed(election.rounds)),
+        most_fail=bool(rates(election.rounds).min() > MOST_FAIL),
+        failed_recommended=_share(failed(rounds)),
+        failed_rest=_share(failed(rounds)[rest]),
+        long_outages=ceil(len(lengths) / passes),
+        longest_outage_s=int(lengths.max(initial=0)) * tick_s,
+        in_outages=in_outages,
+        isolated=_share(is_isolated & rest[:, None]),
         beyond_period=beyond_period,
-        longer_period=(*round_overrides(scenario, longer),) if longer else (),
-        unseen_bound=upper_bound(0, max(trace_ticks // max(election.period_ticks, rounds), 1)),
+        longer_period=(*round_overrides(scenario, longer),) if longer and longer > most else (),
+        unseen_bound=upper_bound(0, max(trace_ticks // period_ticks, 1)),
+        needed_s=ELECTIONS * period_ticks * tick_s,
     )
-    if rate(rounds) > MOST_FAIL:
+    if figures.failed_rest > MOST_FAIL:
         return Recommendation(None, obstacle=f"most elections fail; {LESS_LOSS}"), figures
-    found = Recommendation(rounds, (*round_overrides(scenario, rounds),))
-    return with_cost(found, scenario, max(rate(rounds), THOUSANDTH)), figures
+    overrides = [*round_overrides(scenario, rounds)]
+    if election.incomplete == "keep-last" and any((a != 1).any() for a in replay.ages.values()):
+        overrides.append(EACH_SIDE)
+    found = Recommendation(rounds, (*overrides,))
+    return with_cost(found, scenario, max(figures.failed_recommended, THOUSANDTH)), figures
+
+
+def _share(failed: Booleans) -> float:
+    """Return the rate of the worst-placed winner, given the failures of each, (e, n)."""
+    return float(failed.mean(axis=0).max())
+
+
+def _percentiles(agreed: Ticks, rounds: int, tick_s: float) -> Percentiles:
+    ranked = percentiles(agreed.astype(float).ravel(), (50, 99))
+    p50, p99 = (int(each) if each <= rounds else None for each in ranked)
+    p50_ms, p99_ms = (each and round(1e3 * each * tick_s, 9) for each in (p50, p99))
+    return Percentiles(p50, p99, p50_ms, p99_ms)
+
+
+def _detour_rounds(robot: Scenario, loops: Mapping[Link, Loop]) -> int:
+    """Return the rounds after any one cut or unplug, with each trace at its median delay."""
+    if not robot.spare_links:
+        return 0
+    constant = constant_links(robot)
+    links = {pair: constant.parameters(pair) for pair in all_pairs(robot.adjacency)}
+    for pair, loop in loops.items():
+        delay_ticks = max(links[pair].delay_ticks, median_state(loop.steps, loop.ticks).delay_ticks)
+        links[pair] = links[pair]._replace(delay_ticks=delay_ticks)
+    return max(rounds_needed(robot, links, left) for left in robot.network.after_faults())
 
 
 def _replay(scenario: Scenario, robot: Scenario, loops: Mapping[Link, Loop]) -> TraceReplay:
@@ -151,10 +238,8 @@ def _isolated(robot: Scenario, replay: TraceReplay) -> Booleans:
 
 def _timed_out(ages: Ticks) -> Booleans:
     """Return the ticks in which a link has been silent for longer than `GroundContact` allows."""
-    arrivals, flap_tick = np.flatnonzero(ages != NEVER), -np.inf
-    timed_out = np.full(len(ages), fill_value=not len(arrivals))
-    gaps = np.diff(arrivals, append=arrivals[:1] + len(ages))
-    for tick, gap in zip(arrivals[gaps > TIMEOUT_TICKS], gaps[gaps > TIMEOUT_TICKS], strict=True):
+    timed_out, flap_tick = np.full(len(ages), fill_value=(ages == NEVER).all()), -np.inf
+    for tick, gap in silences(ages, TIMEOUT_TICKS):
         flaps = tick - flap_tick <= FLAP_MEMORY_TIMEOUTS * TIMEOUT_TICKS
         silent = range(tick + 1 + TIMEOUT_TICKS * (FLAP_TIMEOUTS if flaps else 1), tick + gap)
         np.put(timed_out, silent, v=True, mode="wrap")
