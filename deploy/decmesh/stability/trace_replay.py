@@ -79,10 +79,18 @@ class TraceReplay:
         self.rounds = np.full((len(self.starts), boards, boards), NEVER, dtype=np.int16)
         """The rounds until board i (second axis) has the candidate of board j (third)."""
         unfinished, horizon = np.arange(len(self.starts)), 0
+        ticks = np.arange(self.ticks + self.rounds_max)
+        arrivals = sum(ages.take(ticks, mode="wrap") != NEVER for ages in self.ages.values())
+        received = np.cumsum(arrivals)
         while len(unfinished) and horizon < self.rounds_max:
-            horizon = min(max(2 * horizon, FIRST_HORIZON), self.rounds_max)
+            flooded, horizon = horizon, min(max(2 * horizon, FIRST_HORIZON), self.rounds_max)
+            # In a long outage, a flood would repeat its result until further frames arrive.
+            starts = self.starts[unfinished]
+            due = unfinished[
+                (received[starts + horizon] > received[starts + flooded]) | (not flooded)
+            ]
             size = max(BATCH_CELLS // (horizon * boards**2), 1)
-            for rows in np.split(unfinished, range(size, len(unfinished), size)):
+            for rows in (due[first : first + size] for first in range(0, len(due), size)):
                 self.rounds[rows] = self._flood(self.starts[rows], horizon)
             unfinished = unfinished[self.rounds[unfinished].max(axis=(1, 2)) == NEVER]
         self.agreed: Ticks = self.rounds.max(axis=1)
