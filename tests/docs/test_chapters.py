@@ -98,9 +98,10 @@ def test_documented_settings_are_valid(tmp_path: Path) -> None:
     of_two_legs = {s for s in settings if re.match(r"body\.|board\.(left_|right_|\w+_roll)", s)}
     of_realtime = {s for s in settings if "realtime" in s}
     of_step_boards = {"bus.broadcast=true"}  # tests/module_agent/step/test_broadcast.py runs it.
-    of_traces = {s for s in settings if s.startswith(("link.trace_", "network.ready_ms"))}
+    of_traces = {s for s in settings if s.startswith(("link.trace", "network.ready_ms"))}
     load("paper", sorted(settings - of_two_legs - of_realtime - of_step_boards - of_traces))
     (tmp_path / "link.csv").write_text("time_s,PingTime\n0,900", encoding="utf-8")
+    of_traces = {s.replace("wifi.txt", str(tmp_path / "link.csv")) for s in of_traces}
     load("paper", [f"link.trace={tmp_path / 'link.csv'}", *sorted(of_traces)])
     load("paper", sorted(of_realtime))
     for setting in of_two_legs:
