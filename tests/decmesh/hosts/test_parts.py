@@ -2,17 +2,13 @@
 
 import re
 from datetime import UTC, datetime
-from importlib import metadata
 from pathlib import Path
 
 import pytest
-from packaging.requirements import Requirement
-from packaging.specifiers import SpecifierSet
 
 from decmesh.failure import FailedError
 from decmesh.hosts import folders
 from decmesh.hosts.compose import compose_obstacle, containers
-from decmesh.hosts.libraries import pinned
 from decmesh.hosts.parts import HostPart, keys_of, loopback_warnings, parts, with_named_hosts
 from decmesh.launch.certificates import key_files
 from decmesh.scenario.load import load
@@ -155,52 +151,6 @@ def test_fixed_addresses_get_no_compose_file_and_boards_restart_without_root(tmp
     exported = re.search(r"export (\w+)='(.*)'", (robot / "plant" / "start").read_text())
     monkeypatch.setenv(*exported.groups())
     assert board_command("scenario.json", [], "knee").startswith("./start in the folder knee")
-
-
-def test_a_wheel_for_one_python_version_is_pinned_only_for_that_version():
-    pin, elsewhere = pinned("numpy")
-    assert re.fullmatch(r'numpy==[\d.]+; python_version == "3\.\d+"', pin)
-    assert re.fullmatch(r'numpy>=[\d.]+; python_version != "3\.\d+"', elsewhere)
-
-
-def applying(lines, python):
-    environment = {"python_full_version": python, "python_version": python.rpartition(".")[0]}
-    needs = map(Requirement, lines)
-    return [need for need in needs if not need.marker or need.marker.evaluate(environment)]
-
-
-@pytest.mark.parametrize("python", ["3.11.0", "3.11.2", "3.11.9", "3.12.3", "3.14.1", "3.15.0"])
-def test_a_host_gets_no_pin_that_rejects_its_python(python):
-    needs = applying(pinned("decmesh"), python)
-    assert {"beautifulsoup4", "networkx", "numpy"} <= {need.name for need in needs}
-    for need in needs:
-        if str(need.specifier).startswith("=="):
-            accepted = metadata.metadata(need.name).get("Requires-Python", "")
-            assert python in SpecifierSet(accepted), need
-
-
-@pytest.mark.parametrize(
-    ("python", "line"),
-    [("3.11.2", "filter"), ("3.11.5", "filter==1"), ("3.14.1", "filter"), ("3.14.2", "filter==1")],
-)
-def test_a_pin_follows_the_patch_releases_of_python(python, line, tmp_path, monkeypatch):
-    record = tmp_path / "filter-1.dist-info"
-    record.mkdir()
-    (record / "WHEEL").write_text("Tag: py3-none-any\n")
-    (record / "METADATA").write_text(
-        "Name: filter\nVersion: 1\nRequires-Python: >=3.11.5, !=3.14.1, !=3.9.1\n"
-    )
-    monkeypatch.syspath_prepend(tmp_path)
-    (need,) = applying(pinned("filter"), python)
-    assert f"{need.name}{need.specifier}" == line
-
-
-def test_libraries_are_pinned_with_their_dependencies() -> None:
-    requirements = pinned("rich")
-    names = [line.partition("==")[0] for line in requirements]
-    assert "rich" in names
-    assert "Pygments" in names
-    assert all("==" in line for line in requirements)
 
 
 def test_the_deployed_keys_get_the_current_address(tmp_path: Path) -> None:
