@@ -49,6 +49,15 @@ def test_a_line_defines_receiver_sender_and_rounds(tmp_path: Path) -> None:
         ("from,to\nhip,neck\nNeck,head\n", "leg.arcs:3: 'neck' and 'Neck'"),
         ("hip neck\nneck. head\n", "one spelling"),
         ("Robot 2\n1 2\n2 3\n", "leg.arcs:1: only this line names Robot"),
+        ("4 3\n4 1\n1 2\n2 3\n", "leg.arcs:1: 4 and 3 .* counts"),
+        ("# chain\n4,3\n0,1,0.5\n1,2,0.5\n2,3,0.5\n", "leg.arcs:2: .* counts"),
+        ("3 4\n4 1\n1 2\n2 3\n", "counts"),
+        ("5 3\n4 1\n1 2\n2 3\n", "counts"),
+        ("3 2\n3 1\n1 3\n1 2\n2 1\n", "counts"),
+        ("from,to,direction\na,b,two-way\nb,c,\n", "leg.arcs:3: invalid direction ''"),
+        ("from,to,direction\na,b,reverse\n", "'reverse' in column 3.*one-way or two-way"),
+        ("from,to,bidirectional\na,b,yes\n", "invalid direction 'yes'"),
+        ("hub n1\nhub n01\n", "one spelling"),
         ("a b 1 2\n", "leg.arcs:1: too many fields"),
         ("a b often\n", "leg.arcs:1: invalid rounds 'often'"),
         ("a b 3-1\n", "invalid rounds"),
@@ -126,6 +135,41 @@ def test_direction_can_be_declared_or_set(tmp_path):
         read(write(tmp_path, "a b\nb c\n"), edges="directed")
 
 
+@pytest.mark.parametrize(
+    ("column", "cells", "arcs"),
+    [
+        ("direction", "two-way;two-way;two-way", "ab ac ba bc ca cb"),
+        ("Link direction", "both;Both;both", "ab ac ba bc ca cb"),
+        ("mode", "Two way;bidirectional;undirected", "ab ac ba bc ca cb"),
+        ("direction", "one-way;one-way;one-way", "ab bc ca"),
+        ("Type", "Directed;Undirected;Directed", "ab bc ca cb"),
+        ("type", "CAN;USB;both", "ab bc ca"),
+    ],
+)
+def test_a_column_declares_the_direction_of_each_link(tmp_path, column, cells, arcs):
+    rows = map(",".join, zip("abc", "bca", cells.split(";"), strict=True))
+    found, _ = read(write(tmp_path, "\n".join([f"from,to,{column}", *rows])))
+    assert sorted(map("".join, found)) == arcs.split()
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "n n0\nn n1\nn0 n00\nn0 n01\nn1 n10\nn1 n11",
+        "A a\na b\nb B",
+        "IMU torso\ntorso hip\nhip knee",
+        "imu Torso\nTorso Hip\nHip Knee",
+        "3d_camera head\nhead neck\nneck torso",
+        "4 3\n3 2\n2 1",
+        "4 1\n4 3\n1 2\n2 3",
+    ],
+)
+def test_every_line_of_a_plain_list_is_a_link(tmp_path, text):
+    links = [tuple(line.split()) for line in text.splitlines()]
+    arcs, _ = read(write(tmp_path, text), edges="undirected")
+    assert set(arcs) == {*links, *(link[::-1] for link in links)}
+
+
 def test_boards_may_be_named_like_a_header(tmp_path):
     assert set(read(write(tmp_path, "u v\nv u\n"))[0]) == {("u", "v"), ("v", "u")}
     assert len(read(write(tmp_path, "node1 node2\nnode2 node3\n"))[0]) == 4
@@ -164,7 +208,7 @@ def test_a_cable_list_gives_its_cables_or_is_rejected(tmp_path, seed):
             rows[-1][0] = rng.choice([rows[-1][0].title(), rows[-1][0].replace("_", "_0")])
         lengths = rng.choice([[], [], ["1,5", "2,25"], ["1.5", "2"], ["0,4", "3"], ["20", "35"]])
         rows = [row + rng.sample(lengths, bool(lengths)) for row in rows]
-        first = rng.choice([[], [], [["board_a", "board_b", "length"]], [["Cables", names[0]]]])
+        first = rng.choice([[], [], [["board_a", "board_b", "length"]], [["Cables", "v2"]]])
         sign, end = rng.choice(";\t "), rng.choice(["\n", "\r\n"])
         try:
             arcs, _ = read(write(tmp_path, end.join(map(sign.join, first + rows))))
