@@ -40,7 +40,8 @@ def read_text(path: Path, bytes_max: int, decode: Callable[[bytes], str] = decod
         raise TextFileError("the file is a workbook or an archive; save it as plain text")
     if "\0" in (text := decode(content)):
         raise TextFileError(
-            "the file contains binary data or UTF-16 without a byte order mark; save it as UTF-8"
+            "the file contains binary data, or UTF-16 that is damaged or lacks its byte order mark;"
+            " save it as UTF-8"
         )
     return text
 

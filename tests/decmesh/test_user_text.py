@@ -27,8 +27,8 @@ def test_neither_a_declaration_nor_a_detector_is_consulted(head, content, text, 
 @pytest.mark.parametrize(
     ("content", "problem"),
     [
-        ("a,b\n".encode("utf-16-le"), "UTF-16 without a byte order mark"),
-        ("a,b\n".encode("utf-16")[:-1], "save it as UTF-8"),
+        ("a,b\n".encode("utf-16-le"), "UTF-16 .* lacks its byte order mark"),
+        ("a,b\n".encode("utf-16")[:-1], "UTF-16 that is damaged.*save it as UTF-8"),
         (b"\x89PNG\r\n\x1a\n\0\0", "binary data"),
         (b"\xd0\xcf\x11\xe0", "workbook"),
         (gzip.compress(b"a" * ((1 << 20) + 1), mtime=0), "limit of 1 MiB"),
