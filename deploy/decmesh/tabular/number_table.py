@@ -195,6 +195,8 @@ def _find_header(lines: Sequence[TextLine], keys: Container[str]) -> tuple[int, 
             continue
         splits = {mark: cells for mark in DELIMITERS if len(cells := _names(line, mark)) >= _PAIR}
         named = [mark for mark in splits if any(column_key(cell) in keys for cell in splits[mark])]
+        if named == [SPACES] and len(splits) > 1:  # These spaces are within a name.
+            named = []
         cells = next(iter(splits.values()), [])
         is_row = header and any(is_number(cell) or _DATE_OR_TIME.fullmatch(cell) for cell in cells)
         if named and not is_row:

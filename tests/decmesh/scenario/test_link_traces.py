@@ -83,7 +83,7 @@ def states(scenario: Scenario) -> list[tuple[int, float, float]]:
         ),
         ("Time (ms);RTT [us]\n500;3000,0\n600;\n700;timeout", 0.1, [1.5, None, None]),
         ("time,delay_ms,loss %\n0,2,0\n1,0,100", 1, [2, None]),
-        ("timestamp,rtt_ms\n1700000000000,0\n1700000000010,2.5", 0.01, [None, 1.25]),
+        ("timestamp,rtt_ms\n1700000000000,\n1700000000010,2.5", 0.01, [None, 1.25]),
         ("time,latency_s\n2025-01-31T12:00:00Z,0.002\n2025-01-31T12:00:02Z,-1", 2, [2, None]),
     ],
 )

@@ -1,6 +1,7 @@
 """A trace keeps the outages of its measurement, and a run can reach them."""
 
 import re
+from datetime import UTC, datetime, timedelta
 from itertools import pairwise
 from pathlib import Path
 
@@ -261,3 +262,22 @@ def test_a_ping_log_without_its_summary_gets_a_note() -> None:
     text = "PING a (10.0.0.1) 56(84) bytes of data.\n" + replies(1, 0)
     assert "no summary" in " ".join(read(text).notes)
     assert not read(text + summary(100, 100, 990)).notes
+
+
+@pytest.mark.parametrize(
+    "stamp",
+    ["May 11 {:%H:%M:%S}", "{:%H:%M:%S}", "[{:%a %b %d %H:%M:%S %Y}]", "{:%Y-%m-%d %H:%M:%S}"],
+)
+@pytest.mark.parametrize("stall_s", [0, 3])
+def test_whole_seconds_give_the_times_of_a_ping(stamp: str, stall_s: int) -> None:
+    start = datetime(2026, 5, 11, 23, 59, 55, tzinfo=UTC)
+    lines = (
+        f"{stamp.format(start + timedelta(seconds=i / 5 + stall_s * (i > 10)))} {reply(i + 1, 3)}"
+        for i in (*range(10), *range(20, 100))
+    )
+    assert outages_s(read("".join(lines))) == pytest.approx([2 + stall_s], abs=0.01)
+
+
+def test_an_ipv6_address_is_not_a_time() -> None:
+    lines = (reply(i, 2).replace("10.0.0.2", "2001:10:20::1") for i in (1, 2))
+    assert "no times" in " ".join(read("".join(lines)).notes)

@@ -74,7 +74,7 @@ def slowing(i: int) -> float:
 @pytest.mark.parametrize(
     ("text", "expected_s"),
     [
-        (table("time,rtt_ms", lambda i: f"{i},{0 if i == 5 else 12 + i % 29}"), [1]),
+        (table("time,rtt_ms,ok", lambda i: f"{i},0,0" if i == 5 else f"{i},12,1"), [1]),
         (table("time_s,rtt_ms", lambda i: f"{i},{i % 3}"), []),
         (table("time_s,delay_ms", lambda i: f"{i},{i / 4}"), []),
         (table("time_s,delay_ms,loss", lambda i: f"{i},{5 * (i > 9)},0"), []),
@@ -109,10 +109,70 @@ def test_the_file_settles_the_question(text: str, expected_s: list[float]) -> No
         ("time_s,rtt_ms,packet_loss\n0,2,0.5", "loss_percent"),
         (table("time_s,rtt_ms", lambda i: f"{i / 80:.2f},1"), "rounding.*seq"),
         (table("time_s,rtt_ms", lambda i: f"{slowing(i):.2f},1"), "from 0.7 s.*seq"),
+        (table("time,rtt_ms", lambda i: f"{i},{0 if i == 5 else 12 + i % 29}"), "column loss"),
+        (table("t,rtt_ms,foot_state", lambda i: f"{i},{15 * (i > 5)},up"), "column loss"),
+        (table("time_s,rtt_ms", lambda i: f"{int(1.07 * i)},1", 28), "rounding.*seq"),
+        (table("time_s,probes_lost,rtt_ms", lambda i: f"{i},{int(i == 3)},2"), "count"),
+        (table("time_s,loss_duration,rtt_ms", lambda i: f"{i},{i / 100},2"), "count"),
+        ("latency (ms)\n6.7\n7.1", "no times.*time_s"),
+        ("Network Latency (ms)\n6.7 ms\n7.1 ms", "no times.*time_s"),
+        ("Timestamp,Motor Latency (ms)\n0,1\n1,1", "trace_column.*or rename"),
+        ("time,rtt_ms\n2026-05-11 09:30,1\n2026-05-11 09:30,1\n2026-05-11 09:31,1", "finer"),
+        ("time,rtt_ms\n9:00:01,1\n9:00:00,1", "must increase"),
+        ("time_s,rtt_ms\n0,1\n1,#ERROR!", "line 3"),
     ],
-    ids=range(15),
+    ids=range(26),
 )
 def test_an_ambiguous_file_is_rejected(text: str, fix: str, tmp_path: Path) -> None:
     (path := tmp_path / "log.csv").write_text(text, encoding="utf-8")
     with pytest.raises(ScenarioError, match=fix):
         load("paper", [f"link.trace={path}"])
+
+
+@pytest.mark.parametrize(
+    ("text", "samples"),
+    [
+        ("time_s,rtt_ms,status\n0,0,Success\n1,16,Success", [(0, 0, 0), (1, 8, 0)]),
+        ("time_s,rtt_ms,loss\n0,0,0\n1,15.6,0\n2,0,1", [(0, 0, 0), (1, 7.8, 0), (2, 0, 1)]),
+        ("Timestamp,Network Latency (ms)\n0,3\n1,4", [(0, 3, 0), (1, 4, 0)]),
+        ("time_s,network_latency_ms,rtt_ms\n0,9,4", [(0, 2, 0)]),
+        ("time_s,rtt_ms,backdrop\n0,4,0.5", [(0, 2, 0)]),
+        ("time_s,rtt_ms,LossProbability\n0,4,0.5", [(0, 2, 0.5)]),
+        ("Date,Time,delay_ms\n5/1,23:59:59,1\n5/2,00:00:01,2", [(0, 1, 0), (2, 2, 0)]),
+        ("time,delay_ms\n9:59:59,1\n10:00:00,2", [(0, 1, 0), (1, 2, 0)]),
+        ("time,delay_ms\n2026-05-11 9:00:00,1\n2026-05-11 9:00:02,2", [(0, 1, 0), (2, 2, 0)]),
+        ("time_s,ip,delay_ms\n0,a,1\n1,N/A,N/A", [(0, 1, 0), (1, 0, 1)]),
+        ("time_s,delay\n0,6.7 ms\n1,<1ms\n2,2s", [(0, 6.7, 0), (1, 1, 0), (2, 2000, 0)]),
+        ("time_s,rtt_ms\n0,<1\n1,-1 ms\n2,Request timed out.", [(0, 0.5, 0), (1, 0, 1), (2, 0, 1)]),
+        ("time_s,delay_ms\n0,1\nRequest timed out\n4,1", [(0, 1, 0), (2, 0, 1), (4, 1, 0)]),
+        ("time_s,delay_ms\nRequest timed out\n1,1\n2,1", [(0, 0, 1), (1, 1, 0), (2, 1, 0)]),
+        ("time_s,delay_ms\n0,1\n0,2\n1,3\n1,4", [(i / 2, i + 1, 0) for i in range(4)]),
+    ],
+    ids=range(15),
+)
+def test_forms_that_loggers_write(text: str, samples: list[tuple[float, float, float]]) -> None:
+    assert list(read(text).samples) == samples
+
+
+def test_a_word_within_a_name_does_not_halve_the_delay() -> None:
+    trace = parse_csv_table("time_s,damping_delay_ms\n0,4", DelayColumn("damping_delay_ms"))
+    assert trace.samples[0].delay_ms == 4
+
+
+@pytest.mark.parametrize("interval_s", [0.21, 0.97, 1.07, 1.4])
+@pytest.mark.parametrize("column", ["status", "seq"])
+def test_whole_seconds_invent_no_outage(interval_s: float, column: str) -> None:
+    def row(i: int) -> str:
+        return f"{int(0.4 + interval_s * i)},20,{i if column == 'seq' else 'ok'}"
+
+    trace = read(table(f"time_s,rtt_ms,{column}", row))
+    assert (len(trace.samples), outages_s(trace)) == (100, [])
+    assert trace.duration_s == pytest.approx(100 * interval_s, abs=1.5)
+
+
+@pytest.mark.parametrize("first", [230, 275, 300])
+def test_whole_seconds_keep_the_length_of_an_outage(first: int) -> None:
+    def row(i: int) -> str:
+        return "" if first <= i < first + 50 else f"{(i + 30) // 100},{i},2"
+
+    assert outages_s(read(table("time_s,seq,rtt_ms", row, 800))) == pytest.approx([0.5], abs=0.02)

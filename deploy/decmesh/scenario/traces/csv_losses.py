@@ -33,17 +33,26 @@ _BAD = re.compile(
 )
 _TRUE, _FALSE = {"true", "yes", "1", "1_0"}, {"false", "no", "0", "0_0"}
 _NOTHING = {"", "none", "null", "nan", "na", "n_a", "no_error"}
+_NO_HOST = _NOTHING | {"unknown", "0_0_0_0"}
 _INTEGER = re.compile(r"(\d{1,18})(?:[.,]0*)?")
 BYTE_NUMBERS = 256
 REORDERED_ROWS_MAX = 100
 
 
-def failed_rows(table: NumberTable, delay: int, unused: set[int], notes: list[str]) -> set[int]:
-    """Return the rows that a status column marks as failed. Remove such columns from `unused`.
+def reports_failure(cell: str) -> bool:
+    """Return whether a cell is text such as `Request timed out`, and no spreadsheet error."""
+    return cell[:1].isalpha() and _BAD.search(column_key(cell)) is not None
 
-    A log also describes the robot, as in `foot_state`. Such a column never overrides a delay.
+
+def failed_rows(
+    table: NumberTable, delay: int, unused: set[int], notes: list[str]
+) -> tuple[set[int], bool]:
+    """Return the rows that status columns mark as failed, and whether one describes the link.
+
+    Such columns leave `unused`. A log also describes the robot, as in `foot_state`. That column
+    never overrides a delay.
     """
-    failed = set[int]()
+    failed, is_marked = set[int](), False
     undelayed = {i for i, row in enumerate(table.rows) if not _is_positive(row.cell(delay))}
     for column in sorted(unused):
         key, name = column_key(table.names[column]), table.names[column][:40]
@@ -56,6 +65,7 @@ def failed_rows(table: NumberTable, delay: int, unused: set[int], notes: list[st
         if len(rows) == len(cells):  # No logger measures only failures; it means something else.
             continue
         unused.discard(column)
+        is_marked |= _describes_link(key)
         if not _describes_link(key):
             replies = {cell for i, cell in enumerate(cells) if i not in undelayed}
             rows = {i for i in rows & undelayed if i in marked or cells[i] not in replies}
@@ -73,7 +83,7 @@ def failed_rows(table: NumberTable, delay: int, unused: set[int], notes: list[st
                 f"{word[:40]!r} in the column {name!r} counts as a reply; write 'timeout' for a"
                 " loss"
             )
-    return failed
+    return failed, is_marked
 
 
 def _describes_link(key: str) -> bool:
@@ -126,7 +136,8 @@ def check_one_host(table: NumberTable, columns: set[int]) -> None:
     """Reject several hosts, because the replies of one would hide an outage of another."""
     for column in sorted(columns):
         if _HOST.fullmatch(column_key(table.names[column])):
-            hosts = [*dict.fromkeys(filter(None, (row.cell(column) for row in table.rows)))]
+            cells = dict.fromkeys(row.cell(column) for row in table.rows)
+            hosts = [cell for cell in cells if column_key(cell) not in _NO_HOST]
             if len(hosts) > 1:
                 raise TableError(
                     f"the column {table.names[column][:40]!r} has both {hosts[0][:40]!r} and"
@@ -139,7 +150,7 @@ def with_missing_numbers(
 ) -> list[Sample] | None:
     """Add an outage for each gap in a sequence column, which leaves `unused`; None without one."""
     for column in sorted(unused):
-        if not (numbers := _sequence_numbers(table, column)):
+        if not (numbers := sequence_numbers(table, column)):
             continue
         unused.discard(column)
         period = BYTE_NUMBERS if max(numbers) == BYTE_NUMBERS - 1 else SEQUENCE_NUMBERS
@@ -169,7 +180,7 @@ def with_missing_numbers(
     return None
 
 
-def _sequence_numbers(table: NumberTable, column: int) -> list[int]:
+def sequence_numbers(table: NumberTable, column: int) -> list[int]:
     """Return the values of a column that counts requests; empty for any other."""
     if not _SEQUENCE.fullmatch(column_key(table.names[column])):
         return []

@@ -19,11 +19,18 @@ _NUMBER_THEM = "add a column seq that numbers the requests"
 
 
 def with_missing_rows(
-    samples: Sequence[Sample], notes: list[str], *, is_numbered: bool
+    samples: Sequence[Sample],
+    notes: list[str],
+    *,
+    is_numbered: bool,
+    is_marked: bool,
+    is_whole: bool,
 ) -> list[Sample]:
     """Add an outage for each gap in a regularly sampled table, and a note on them.
 
     Sequence numbers show all losses, except in a long pause: a sender can stall during an outage.
+    If each time `is_whole` in seconds, a gap of one second can be rounding. It is no loss in a
+    table that `is_marked`, because that has rows for its failures.
     """
     lengths_s = _lengths_s(samples)
     if len(lengths_s) < INTERVALS_MIN or not (interval_s := round(median_low(lengths_s), 9)):
@@ -33,11 +40,21 @@ def with_missing_rows(
     if regular < REGULAR_SHARE * len(multiples):
         return list(samples)
     gaps, shortest = dict[int, float](), LONG_INTERVALS if is_numbered else 2 - TOLERANCE
+    doubtful = list[int]()
     for row, (earlier, later) in enumerate(pairwise(samples)):
         # A slow reply postpones its row, or the next request.
         waited_s = 0.0 if later.loss == 1.0 else 2e-3 * abs(later.delay_ms - earlier.delay_ms)
-        if earlier.loss < 1.0 and multiples[row] - waited_s / interval_s >= shortest:
+        if earlier.loss == 1.0 or multiples[row] - waited_s / interval_s < shortest:
+            continue
+        if is_whole and multiples[row] - (waited_s + 1.0) / interval_s < 2 - TOLERANCE:
+            doubtful.append(row)
+        else:
             gaps[row] = multiples[row]
+    if doubtful and not (is_numbered or is_marked):
+        raise TableError(
+            f"the times have whole seconds, so the gap after {samples[doubtful[0]].time_s:.6g} s"
+            f" can be rounding or loss; {_NUMBER_THEM}, or a column loss and a row for each failure"
+        )
     if (slower := _slower_rows(gaps)) and not is_numbered:
         raise TableError(
             f"the rows are further apart from {samples[min(slower)].time_s:.6g} s, which can be a"

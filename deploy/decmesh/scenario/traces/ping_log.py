@@ -9,11 +9,12 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
+from itertools import accumulate
 
 from decmesh.scenario.traces.advice import IN_ENGLISH, NO_SUMMARY
 from decmesh.scenario.traces.requests import SEQUENCE_NUMBERS, Requests, request_trace
 from decmesh.scenario.traces.samples import SAMPLES_MAX, Trace
-from decmesh.scenario.traces.timestamps import NUMBER, parse_number, split_timestamp
+from decmesh.scenario.traces.timestamps import NUMBER, parse_number, split_timestamp, spread_times
 from decmesh.tabular.table_rows import TableError, TextLine, leading
 
 LINE_LENGTH_MAX = 500
@@ -52,6 +53,8 @@ class _Log:
     requests: set[int] = field(default_factory=set)
     round_trips_ms: dict[int, float] = field(default_factory=dict)
     sent_s: dict[int, float] = field(default_factory=dict)
+    seconds_s: dict[int, float] = field(default_factory=dict)
+    """The send times, if the timestamps have whole seconds."""
     send_errors: Counter[int] = field(default_factory=Counter)
     """By the number of earlier replies. Each uses a sequence number, but does not print it."""
     transmitted: int = 0
@@ -63,13 +66,13 @@ class _Log:
     """An unrecognised line, which is an error if another request follows."""
 
     def add(self, line: TextLine) -> None:
-        previous_s = next(reversed(self.sent_s.values()), None)
-        time_s, text = split_timestamp(line.text[:LINE_LENGTH_MAX], previous_s)
+        previous_s = next(reversed((self.sent_s or self.seconds_s).values()), None)
+        text, time_s, second_s = split_timestamp(line.text[:LINE_LENGTH_MAX], previous_s)
         if sequence := _SEQUENCE.search(text):
             if self.unknown:
                 problem = "is not output of ping; correct or remove the line"
                 raise line_error(self.unknown, problem + self.language_fix)
-            self._add_request(line._replace(text=text), int(sequence[1]), time_s)
+            self._add_request(line._replace(text=text), int(sequence[1]), time_s, second_s)
         elif _SEND_ERROR.search(text):
             self.send_errors[len(self.round_trips_ms)] += 1
         elif _HEADER.search(text):
@@ -110,7 +113,9 @@ class _Log:
             if (elapsed := _ELAPSED.search(summary[3])) and self.transmitted > 1:
                 self.elapsed_s = int(elapsed[1]) / 1e3
 
-    def _add_request(self, line: TextLine, number: int, time_s: float | None) -> None:
+    def _add_request(
+        self, line: TextLine, number: int, time_s: float | None, second_s: float | None
+    ) -> None:
         if self.latest is not None:
             half = SEQUENCE_NUMBERS // 2
             number = self.latest + (number - self.latest + half) % SEQUENCE_NUMBERS - half
@@ -127,6 +132,8 @@ class _Log:
             self.round_trips_ms[number] = parse_number(round_trip[1])
             if time_s is not None:
                 self.sent_s[number] = time_s - self.round_trips_ms[number] / 1e3
+            elif second_s is not None:
+                self.seconds_s[number] = second_s - round(self.round_trips_ms[number] / 1e3)
         elif number != previous and not line.text.endswith(
             (")", "\uff09")
         ):  # (DUP!) is translated.
@@ -174,8 +181,21 @@ def parse_ping_log(lines: Sequence[TextLine]) -> Trace:
             f"the send errors ({errors:,}) exceed the requests without a reply ({lost:,}); only"
             " the latter count as losses"
         )
-    timing = log.sent_s, interval_s, elapsed_s, log.last_failure_s
+    sent_s = log.sent_s or ({} if elapsed_s else _from_seconds(log.seconds_s, caveats))
+    timing = sent_s, interval_s, elapsed_s, log.last_failure_s
     return request_trace(Requests("ping", numbers, log.round_trips_ms, *timing), notes, caveats)
+
+
+def _from_seconds(seconds_s: dict[int, float], caveats: list[str]) -> dict[int, float]:
+    """Estimate send times from whole seconds; empty if these show no interval."""
+    numbers = sorted(seconds_s)
+    latest_s = dict(zip(numbers, accumulate(map(seconds_s.__getitem__, numbers), max), strict=True))
+    if any(latest_s[number] - seconds_s[number] > 1.0 for number in numbers):
+        raise TableError("the clock goes back in the log; split the file there")
+    if len(set(latest_s.values())) <= 1:
+        return {}
+    caveats.append("the timestamps have whole seconds, so times within a second are estimated")
+    return spread_times(latest_s, 1.0)
 
 
 def summary_notes(transmitted: int, received: int, requests: int, replies: int) -> Iterator[str]:
