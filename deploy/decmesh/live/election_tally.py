@@ -5,9 +5,9 @@ from math import isnan
 from typing import Any
 
 from decmesh.metrics.network.consensus_summary import counted_percentiles, with_failures
-from decmesh.metrics.posture.indices import NEVER, count_elections
+from decmesh.metrics.posture.indices import count_elections
 from decmesh.metrics.summary import finite_json
-from decmesh.recording.epochs import Epochs
+from decmesh.recording.epochs import NEVER, Epochs
 from decmesh.tabular.columns import Floats
 from protocol.robot.scenario import ElectionSettings
 

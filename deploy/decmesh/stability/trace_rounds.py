@@ -159,8 +159,8 @@ def _of_network(scenario: Scenario, loops: Mapping[Link, Loop]) -> Replayed | No
     longer = None
     if in_outages + beyond_period > THOUSANDTH:
         longer = fewest(isolated.mean(axis=0), limit, whole)
-    if longer and _share(failed(rounds)) <= _share(failed(longer)) + THOUSANDTH:
-        longer = None
+    if longer and _share(failed(rounds)) <= 2 * _share(failed(longer)) + THOUSANDTH:
+        longer = None  # It must at least halve the failures, since it delays every decision.
     trace_ticks, lengths = min(loop.ticks for loop in loops.values()), outage_lengths(split)
     passes = max(replay.ticks // max(loop.ticks for loop in loops.values()), 1)
     period_ticks = max(election.period_ticks, rounds + 1)

@@ -15,6 +15,7 @@ from decmesh.scenario.load import load
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.traces.loops import link_loops
 from decmesh.scenario.uses import INSPECT
+from decmesh.stability.rounds import election_remedy
 from decmesh.stability.trace_rounds import EACH_SIDE, trace_rounds
 from protocol.process.exit_codes import ExitCode
 from tests.decmesh.stability.ping_logs import KINDS, round_trips, write_log
@@ -115,3 +116,15 @@ def test_the_study_for_an_uncovered_setting_runs(setting, tmp_path, monkeypatch)
     result = CliRunner().invoke(app, [*arguments, "--json"], catch_exceptions=False)
     assert result.exit_code == ExitCode.OK, result.output
     assert "latency_p99_ms" in result.stdout
+
+
+def test_a_longer_period_is_named_only_if_it_removes_most_failures(tmp_path):
+    log = write_log(tmp_path / "cable.txt", [0.4] * 470 + [None] * 30)
+    found, figures = replayed("paper", log)
+    assert (found.rounds, figures.longer_period) == (4, ())
+
+
+def test_a_run_leaves_the_advice_on_a_trace_to_check(pulled_cable):
+    remedy = election_remedy(load("paper", [pulled_cable]))
+    assert "decmesh check" in remedy
+    assert "election.rounds" not in remedy

@@ -10,7 +10,7 @@ import numpy as np
 from decmesh.metrics.network.election_latency import ElectionLatency, PlantWaiting
 from decmesh.metrics.network.latency import spread
 from decmesh.metrics.network.time_to_leader import TimeToLeader
-from decmesh.metrics.posture.indices import NEVER
+from decmesh.recording.epochs import NEVER
 from decmesh.tabular.columns import Flags, Floats, Integers
 from decmesh.tabular.percentiles import histogram_percentiles
 

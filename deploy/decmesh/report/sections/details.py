@@ -8,8 +8,9 @@ import numpy as np
 from decmesh.metrics.network.latency import Distribution, spread, ticks_ns
 from decmesh.metrics.network.link_counts import total
 from decmesh.metrics.posture.chatter import chatter_clauses
-from decmesh.metrics.posture.indices import NEVER, Elections
+from decmesh.metrics.posture.indices import Elections
 from decmesh.recording.delivery_status import DeliveryStatus
+from decmesh.recording.epochs import NEVER
 from decmesh.report.delivery import delivery_label, listed_statuses
 from decmesh.report.page import PageTable, Section
 from decmesh.report.runs import ReportedRun, by_leg
