@@ -115,13 +115,15 @@ def test_the_file_settles_the_question(text: str, expected_s: list[float]) -> No
         (table("time_s,probes_lost,rtt_ms", lambda i: f"{i},{int(i == 3)},2"), "count"),
         (table("time_s,loss_duration,rtt_ms", lambda i: f"{i},{i / 100},2"), "count"),
         ("latency (ms)\n6.7\n7.1", "no times.*time_s"),
+        ("latency (ms)\nRequest timed out\n7.1", "no times"),
+        ("time_s,rtt_ms,loss\n0,0,\n1,15.6,", "failed request"),
         ("Network Latency (ms)\n6.7 ms\n7.1 ms", "no times.*time_s"),
         ("Timestamp,Motor Latency (ms)\n0,1\n1,1", "trace_column.*or rename"),
         ("time,rtt_ms\n2026-05-11 09:30,1\n2026-05-11 09:30,1\n2026-05-11 09:31,1", "finer"),
         ("time,rtt_ms\n9:00:01,1\n9:00:00,1", "must increase"),
         ("time_s,rtt_ms\n0,1\n1,#ERROR!", "line 3"),
     ],
-    ids=range(26),
+    ids=range(28),
 )
 def test_an_ambiguous_file_is_rejected(text: str, fix: str, tmp_path: Path) -> None:
     (path := tmp_path / "log.csv").write_text(text, encoding="utf-8")

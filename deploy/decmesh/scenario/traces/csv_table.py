@@ -84,7 +84,7 @@ def parse_csv_table(text: str, choice: DelayColumn) -> Trace:
     table = replace(table, rows=list(map(_without_message, table.rows)))
     notes: list[str] = []
     keys = list(map(column_key, table.names))
-    preferred = DELAYS if choice.name is None else {column_key(choice.name): None}
+    preferred = DELAYS if choice.name is None else dict.fromkeys([column_key(choice.name)])
     if preferred.keys() & keys:
         delay_keys = preferred
     delay = _column(table, delay_keys, "delay_ms", "rename the others, or set trace_column")
@@ -96,7 +96,7 @@ def parse_csv_table(text: str, choice: DelayColumn) -> Trace:
     if loss_keys := {keys[i] for i in unused if _LOSS.search(_words(table.names[i]))}:
         unused.discard(loss := _column(table, loss_keys, "loss", "rename the others"))
     failed, has_status = failed_rows(table, delay, unused, notes)
-    is_marked = has_status or loss is not None
+    is_marked = has_status or (loss is not None and any(row.cell(loss) for row in table.rows))
     delays_ms = _delays_ms(table, delay, choice, failed, is_marked=is_marked)
     losses = [0.0] * len(times_s) if loss is None else _losses(table, loss, delays_ms)
     samples = [
@@ -127,7 +127,7 @@ def _without_message(row: TableRow) -> TableRow:
 
 
 def _is_delay(cell: str) -> bool:
-    return is_number(_quantity(cell)[0]) or cell.lower() in NO_REPLY
+    return is_number(_quantity(cell)[0]) or cell.lower() in NO_REPLY or reports_failure(cell)
 
 
 def _quantity(cell: str) -> tuple[str, float | None]:
