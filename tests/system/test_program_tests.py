@@ -44,16 +44,27 @@ def test_the_built_in_board_as_a_program_gets_the_in_process_result(tmp_path, ev
 
 
 @pytest.mark.usefixtures("_short_follow_up")
-def test_a_claim_is_inconclusive_and_no_result_is_reused(tmp_path):
+def test_no_result_is_reused(tmp_path):
     program = tmp_path / "agent.py"
-    settings = {**SHORT, "tolerate.loss": "1%", "board.hip.command": ["{python}", str(program)]}
+    settings = {**SHORT, "board.hip.command": ["{python}", str(program)]}
     settings["board.hip.command"] += BUILT_IN[3:]
     start = "from module_agent.__main__ import main\nraise SystemExit(main())"
     for source, status in ((start, "pass"), ("raise SystemExit(1)", "fail")):
         program.write_text(source)
-        own, *_, claim = api.test("paper", set=settings, out=tmp_path / "out").checks
-        assert (own.status, claim.status) == (status, "inconclusive")
-        assert "controller" in claim.message
+        assert api.test("paper", set=settings, out=tmp_path / "out").checks[0].status == status
+
+
+def test_a_claim_is_rejected_before_any_scenario_runs(tmp_path):
+    (file := tmp_path / "agent.toml").write_text(
+        'extends = "paper"\nboard.hip.command = ["{python}", "-c", ""]\ntolerate.loss = "1%"\n'
+    )
+    result = decmesh("test", "paper", file, "--out", tmp_path / "out")
+    assert (result.returncode, result.stdout) == (ExitCode.BAD_INPUT, "")
+    assert "cannot start the program of hip" in result.stderr
+    assert result.stderr.endswith("--set tolerate=false\n")
+    assert not (tmp_path / "out").exists()
+    result = decmesh("test", file, "--out", tmp_path / "out", "--set", "tolerate=false")
+    assert "FAIL" in result.stdout  # The program has started, and exited.
 
 
 def test_a_program_that_dies_in_the_follow_up_fails(tmp_path):
