@@ -110,6 +110,8 @@ class PlantConfig(NamedTuple):
     timed_unplugs: tuple[TimedUnplug, ...] = ()
     link_ready_ms: float | None = None
     """Only for the status, from which clients convert delays."""
+    programs: tuple[str, ...] = ()
+    """The joints whose boards are external programs."""
 
 
 def plant_config(scenario: Scenario) -> PlantConfig:
@@ -136,6 +138,7 @@ def plant_config(scenario: Scenario) -> PlantConfig:
         leader_events=scenario.leader_events,
         timed_unplugs=scenario.timed_unplugs,
         link_ready_ms=scenario.rig.link_ready_ms,
+        programs=tuple(scenario.rig.commands),
         run=run,
         warm_up_ticks=warm_up_ticks + (cadence.settle_ticks if cadence else 0),
         structure=scenario.structure,

@@ -133,7 +133,7 @@ LIMITS = {
     "Datagrams: An external program": [
         ("external program", "paper", REALTIME, "rig.transport=datagram", PROGRAM)
     ],
-    "External program: A socket on its segment": [("carry a socket", "paper", PROGRAM, SOCKET)],
+    "External program: A module on its segment": [("carry a module", "add-module", PROGRAM)],
     "Fail-operational mode: A controller and late ticks on the lowest board": [
         ("late ticks", "paper", "failsafe.mode=fail-operational", f"board.ankle.{PYTHON}", OVERRUN)
     ],

@@ -2,6 +2,7 @@
 
 import ast
 import json
+import shlex
 import shutil
 import sys
 
@@ -16,7 +17,8 @@ from deploy.boards import hip_board
 from module_agent.firmware.config import board_file
 from protocol.process.exit_codes import ExitCode
 from protocol.wire import enrolment, frames
-from protocol.wire.board_file import encode_board_file
+from protocol.wire.board_file import Feature, encode_board_file
+from protocol.wire.wire_features import required_features
 from tests.commands import ANY_SOLE, decmesh
 from tests.docs.documents import ROOT
 from tests.system.external_boards import replayed, run
@@ -55,23 +57,78 @@ def test_its_fields_have_the_names_of_the_specification():
         assert own._fields == specified._fields[: len(own._fields)]
 
 
+def config_of(scenario, joint, folder):
+    (path := folder / "board.json").write_bytes(encode_board_file(board_file(scenario, joint)))
+    return hip_board.read_config(path)
+
+
+@pytest.mark.parametrize("joint", ["ankle", "knee"])
+def test_it_rejects_a_lower_joint(joint, tmp_path):
+    with pytest.raises(SystemExit, match=f"cannot drive {joint}; use the top one"):
+        config_of(load("paper"), joint, tmp_path)
+
+
+def test_each_feature_is_implemented_or_has_settings_that_turn_it_off():
+    assert set(Feature) <= hip_board.FEATURES ^ hip_board.TURN_OFF.keys()
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
-    ("joint", "settings", "named"),
+    ("named", "source", "joint", "settings"),
     [
-        ("ankle", [], "top one"),
-        ("knee", ["board.knee.imu=true", "board.knee.controls=link-orientation"], "top one"),
-        ("hip", ["board.hip.controls=joint-angle"], "joint-angle"),
-        ("hip", ["run.mode=realtime"], "realtime"),
-        ("hip", ["run.arithmetic=portable"], "portable"),
-        ("hip", ["election=quorum"], "quorum"),
-        ("hip", ["board.hip.servo.derivative=error"], "error-derivative"),
+        ("quorum", "survivor", "hip", []),
+        ("bus, compact-frame", "can-fd", "hip", []),
+        ("torque-rate-limit, uneven-clock, overruns", "hardware", "hip", []),
+        ("custom-controller", "computed-torque", "hip", []),
+        ("custom-rule", "hysteresis", "hip", []),
+        ("custom-rule", "paper", "hip", ["election=event-triggered"]),
+        ("spare-links", "ring", "hip", []),
+        ("wireless", "wireless", "hip", []),
+        ("two-legs", "biped", "left_hip", []),
+        ("realtime", "paper", "hip", ["run.mode=realtime"]),
+        ("catch-up", "paper", "hip", ["run.mode=realtime", "realtime.missed=catch-up"]),
+        ("own-timer", "paper", "hip", ["election.timer=free", "board.knee.clock.offset_ms=2"]),
+        ("neighbour-timeout", "paper", "hip", ["network.neighbour_timeout_ms=20"]),
+        ("error-derivative", "paper", "hip", ["board.hip.servo.derivative=error"]),
+        ("empty-delay-line", "paper", "hip", ["board.hip.servo.delay_line=empty"]),
+        ("off-axis-mass", "paper", "hip", ["board.hip.link.com_forward_m=0.01"]),
+        ("estimators", "paper", "hip", ["board.hip.estimators.gravity_gain=0.5"]),
+        ("estimators", "chain", "j8", ["board.*.estimators.gravity_gain=0.5"]),
+        ("torque-rate-limit", "chain", "j8", ["board.j8.actuator.torque_rate_nm_s=900"]),
     ],
 )
-def test_it_names_what_it_does_not_support(joint, settings, named, tmp_path):
-    path = tmp_path / "board.json"
-    path.write_bytes(encode_board_file(board_file(load("paper", settings), joint)))
-    with pytest.raises(SystemExit, match=named):
-        hip_board.read_config(path)
+def test_the_printed_options_turn_a_missing_feature_off(named, source, joint, settings, tmp_path):
+    with pytest.raises(SystemExit, match=f"does not support .*{named}") as refusal:
+        config_of(load(source, settings), joint, tmp_path)
+    words = shlex.split(str(refusal.value).partition(", or add ")[2])
+    assert set(words[::2]) == {"--set"}
+    joint = joint.removeprefix("left_")
+    program = f"board.{joint}.command={json.dumps(PROGRAM)}"
+    scenario = load(source, [*settings, *words[1::2], program])
+    assert config_of(scenario, joint, tmp_path).joint == joint
+    assert required_features(scenario) == 0
+
+
+@in_processes
+@pytest.mark.parametrize(
+    ("joints", "top", "settings", "tolerance_nm"),
+    [
+        ("ankle,knee,hip", "hip", [], 1e-9),  # Portable arithmetic.
+        ("6", "j6", [], 0),
+        ("6", "j6", ["election.disabled_holds=link-orientation", "link.loss=0.1"], 0),
+        ("6", "j6", ["board.j6.controls=joint-angle", "board.j6.servo.kp_nm_rad=20"], 0),
+    ],
+)
+def test_it_has_the_built_in_torques_on_a_new_robot(joints, top, settings, tolerance_nm, tmp_path):
+    file, folder = str(tmp_path / "body.toml"), tmp_path / "run"
+    assert decmesh("new", "--joints", joints, "--out", file).returncode == ExitCode.OK
+    settings = ["run.duration_s=0.35", *settings]
+    run(folder, file, {top: PROGRAM}, *settings)
+    decmesh("run", file, "--twin", "--out", tmp_path / "twin", *(f"--set={s}" for s in settings))
+    own, built_in = (load_run(each).ticks.torques_nm for each in (folder, tmp_path / "twin"))
+    assert len(own) == 350
+    assert abs(own - built_in).max() <= tolerance_nm
+    assert replayed(folder)[0] == ExitCode.PARTLY_PROVED  # Last bits or a socket's receipt differ.
 
 
 @in_processes

@@ -39,6 +39,11 @@ LISTS = ("board", "socket", "link", "event")
 LINK, ALL_LINKS = "link", "all"
 SPARE_LINKS = "network.spare_links"
 FREE_TEXT_KEY = "description"
+REMOVABLE = re.compile(
+    r"bus|controller|network\.neighbour_timeout_ms"
+    r"|(body\.)?board\.[^.]+\.(controller|estimators|actuator\.torque_rate_nm_s)"
+)
+"""The keys that `false` removes. No value of theirs turns their feature off."""
 NUMBER = r"[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?"
 QUOTED = r"""'[^']*'|"(?:\\.|[^"\\])*\""""
 _LITERAL = re.compile(rf"{QUOTED}|(?<![^\s\[,=])({NUMBER}|(?i:true|false))(?![^\s\],}}])")
@@ -140,7 +145,10 @@ def _assign(tree: dict[str, Any], path: list[str], value: Any) -> None:
         indices = (index % len(boards) for index in _entries(boards, path[1], "board"))
         changed += [None] if path[1] == WILDCARD else indices
     for container, last in _targets(tree, path):
-        container[last] = deepcopy(value) if isinstance(value, dict | list) else value
+        if value is False and REMOVABLE.fullmatch(".".join(path)):
+            container.pop(last, None)
+        else:
+            container[last] = deepcopy(value) if isinstance(value, dict | list) else value
     match path:
         case ["board", _, *keys] if isinstance(boards, ChainBoards):
             for index in changed:

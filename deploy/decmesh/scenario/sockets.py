@@ -37,11 +37,6 @@ def socket_conflicts(sockets: Sequence[SocketTable], boards: Sequence[BoardTable
         joint = boards[parent].joint
         if neighbours[parent] > NEIGHBOURS_MAX:
             yield f"{path}: {joint} would exceed {NEIGHBOURS_MAX} neighbours; use another segment"
-        if boards[parent].command:
-            yield (
-                f"{path}: the external board of {joint} cannot carry a socket; remove"
-                f" board.{parent}.command and set its controller instead, or use another segment"
-            )
 
 
 def with_sockets(boards: Sequence[BoardTable], sockets: Sequence[SocketTable]) -> list[BoardTable]:

@@ -155,7 +155,7 @@ def test_a_module_that_cannot_work_is_rejected_and_the_run_continues(settings, m
     [
         ("socket.0.segment=arm", "socket.0.segment"),
         ("socket.0.name=hip", "socket.0.name"),
-        ('board.hip.command=["true"]', "socket.0.segment"),
+        ('board.hip.command=["true"]', "neck must stay empty.*board.hip.command"),
         ("election.rounds=2", "election.rounds"),
         ("event.0.joint=hip", "event.0.module"),
         ("event.1.at_s=1.0", "neck is an empty socket"),
