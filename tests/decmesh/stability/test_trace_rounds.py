@@ -120,7 +120,7 @@ def test_the_study_for_an_uncovered_setting_runs(setting, tmp_path, monkeypatch)
 
 def test_a_longer_period_is_named_only_if_it_removes_most_failures(tmp_path):
     log = write_log(tmp_path / "cable.txt", [0.4] * 470 + [None] * 30)
-    found, figures = replayed("paper", log)
+    found, figures = replayed("paper", log, "failsafe.mode=fail-operational")
     assert (found.rounds, figures.longer_period) == (4, ())
 
 
