@@ -4,12 +4,13 @@ from collections.abc import Iterator
 from pathlib import Path
 from shlex import quote
 
-from decmesh.cli.terminal import log_notes, out, print_json
+from decmesh.cli.terminal import log, log_notes, out, print_json
 from decmesh.failure import FailedError
 from decmesh.generated_tests.control.robot import custom_joints
 from decmesh.generated_tests.control.tests import add_control_tests
 from decmesh.generated_tests.elections.tests import add_election_tests
 from decmesh.generated_tests.folder import Changes, TestFolder
+from decmesh.generated_tests.own_run import own_fall
 from decmesh.generated_tests.plan import BASE, OPTIONAL, Plan
 from decmesh.metrics.judging.requirements import check_requirements
 from decmesh.scenario.prepare import Prepared, prepare
@@ -55,6 +56,9 @@ def write_tests(name: str, path: Path, *, as_json: bool) -> None:
 
 def _planned(name: str, prepared: Prepared) -> Plan:
     _check_robot(name, prepared)
+    if fall := own_fall(prepared.scenario):
+        fix = f"repair that first, with the help of decmesh test {quote(name)}"
+        log(one_line(f"{name}: its own run fails, so most tests will too: {fall}; {fix}"))
     plan = Plan(notes=[REPLACED.format(name=name)])
     if prepared.scenario.election.rule is not None:
         add_election_tests(plan, prepared.written, prepared.scenario)

@@ -1,0 +1,23 @@
+"""The scenario's own run, which is tried before any test is written.
+
+A robot that falls on its own fails most tests for that one reason, and shows little of its code.
+"""
+
+from functools import partial
+
+from decmesh.evaluation.evaluate import evaluate
+from decmesh.evaluation.policy import Policy
+from decmesh.metrics.judging.custom_repeat import call_again, trial_timeout_s
+from decmesh.metrics.judging.follow_up import can_follow
+from decmesh.metrics.judging.kinds import VerdictKind
+from protocol.robot.scenario import Scenario
+
+
+def own_fall(scenario: Scenario) -> str | None:
+    """Describe the fall or collapse of the run, if it has one. Chips are too slow to try."""
+    if scenario.emulated or not can_follow(scenario):
+        return None
+    work = partial(evaluate, scenario, Policy())
+    run, _ = call_again(work, scenario, timeout_s=trial_timeout_s(scenario))
+    reasons = () if run is None else run.reasons
+    return next((each.message for each in reasons if each.kind == VerdictKind.FALL), None)
