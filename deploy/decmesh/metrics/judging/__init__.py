@@ -16,6 +16,7 @@ and a gate from `gates` selects those that count. Nine questions need another si
 
 The first six are parts of the follow-up, which `RunAnalysis.follow_up_plan` decides on.
 `durations` has its lengths. `custom_repeat` isolates custom code that runs again.
+A `bench_comparison` gets neither the follow-up nor the repeat of custom code.
 
 The code uses six terms for failed elections. `metrics/network` decides all but the last:
 
