@@ -178,3 +178,26 @@ def test_whole_seconds_keep_the_length_of_an_outage(first: int) -> None:
         return "" if first <= i < first + 50 else f"{(i + 30) // 100},{i},2"
 
     assert outages_s(read(table("time_s,seq,rtt_ms", row, 800))) == pytest.approx([0.5], abs=0.02)
+
+
+def lan_log(name: str, good: str, bad: str) -> str:
+    """Every tenth request fails with 0 ms, which some replies have too."""
+
+    def row(i: int) -> str:
+        return f"{i / 10},0,{bad}" if i % 10 == 5 else f"{i / 10},{i % 4},{good}"
+
+    return table(f"time_s,rtt_ms,{name}", row)
+
+
+@pytest.mark.parametrize(
+    ("name", "good", "bad"),
+    [("Success", "WAHR", "FALSCH"), ("Status", "0", "11010"), ("StatusCode", "0", "11010")],
+)
+def test_an_unknown_mark_on_rows_without_a_delay_is_rejected(name, good, bad):
+    with pytest.raises(TableError, match=rf"{bad}.*'timeout'"):
+        read(lan_log(name, good, bad))
+    assert not outages_s(read(lan_log(name, good, good)))
+
+
+def test_the_mark_of_powershell_decides():
+    assert len(outages_s(read(lan_log("PingSucceeded", "True", "False")))) == 10

@@ -19,7 +19,7 @@ _NETWORK = re.compile(
 )
 _ERROR = re.compile(r"err(?:or)?")
 _SUCCESS = re.compile(
-    r"(?:is_|ping_)?(?:ok|success(?:ful)?|succeeded|reachable|alive|up|received|replied|reply)"
+    r"(?:is_|ping_?)?(?:ok|success(?:ful)?|succeeded|reachable|alive|up|received|replied|reply)"
 )
 _FAILURE = re.compile(r"(?:is_)?(?:err|error(?:_msg|_message)?|fail(?:ed|ure)?|timeout|timed_out)")
 _SEQUENCE = re.compile(r"(?:icmp_?|packet_?|ping_?)?seq(?:uence)?_?(?:n[or]|num|number|id)?")
@@ -59,6 +59,7 @@ def failed_rows(
         cells = [row.cell(column) for row in table.rows]
         states = _states(key, set(cells))
         if set(states.values()) == {None}:
+            _check_unknown_marks(table, column, delay)
             continue
         marked = {i for i, cell in enumerate(cells) if states[cell]}
         rows = marked | {i for i in undelayed if states[cells[i]] is None}
@@ -84,6 +85,18 @@ def failed_rows(
                 " loss"
             )
     return failed, is_marked
+
+
+def _check_unknown_marks(table: NumberTable, column: int, delay: int) -> None:
+    """Reject a status code or a foreign word that occurs only with a delay of 0."""
+    key = re.sub("_?code$", "", column_key(table.names[column]))
+    if not (_describes_link(key) and (_STATUS.fullmatch(key) or _SUCCESS.fullmatch(key))):
+        return
+    replies = {row.cell(column) for row in table.rows if _is_positive(row.cell(delay))}
+    for i, row in enumerate(table.rows):
+        if replies and row.cell(column) not in replies and cell_value(row.cell(delay)) == 0.0:
+            fix = "write 'timeout' for a loss and 'ok' for a reply, in a column status"
+            raise table.error(i, column, f"can mark a failed request; {fix}")
 
 
 def _describes_link(key: str) -> bool:

@@ -95,7 +95,7 @@ def _date_s(table: NumberTable, row: int, column: int, previous_s: float | None)
     try:
         date = datetime.fromisoformat(f"2000-01-01 {text}" if is_time_of_day else text)
     except ValueError as error:
-        problem = "is not a valid time; use seconds, or the form 2025-01-31 12:00:00.25"
+        problem = "is not a valid time; use seconds, or 24 hours as in 2025-01-31 12:00:00.25"
         raise table.error(row, column, problem) from error
     time_s = date.replace(tzinfo=date.tzinfo or UTC).timestamp()
     is_next_day = is_time_of_day and previous_s is not None and time_s < previous_s
