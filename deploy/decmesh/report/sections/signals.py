@@ -5,10 +5,12 @@ from functools import partial
 
 import numpy as np
 
+from decmesh.metrics.measures.mismatch import LASTING_TICKS, LOAD_SHARE, is_compared
 from decmesh.plots.drawing import time_limits_s
 from decmesh.plots.limit_lines import range_with_limits
 from decmesh.plots.signal_steps import SCALE_MAX, signal_steps, signals_by_name
 from decmesh.recording.signal_columns import Signal
+from decmesh.report.charts.baseline import baseline_chart
 from decmesh.report.charts.signals import Panel, signal_chart, value_limits
 from decmesh.report.limits import on_signal
 from decmesh.report.page import Block, Figure, PageTable, Remark, Section
@@ -24,6 +26,11 @@ CAPTION = (
     "a gap before the first value and while its board is absent. A cross at the top marks NaN, "
     f"an infinity or a magnitude above {SCALE_MAX:g}. A point marks an isolated value."
 )
+BASELINE_CAPTION = (
+    "Both laws get the same inputs. The mark shows where they part before they first exceed the "
+    f"limit on the mismatch, or {100 * LOAD_SHARE:g} % of the joint's m g h if there is none. A "
+    f"difference that lasts under {LASTING_TICKS} ticks counts less, so it can cross the limit."
+)
 
 
 def signals(runs: Sequence[ReportedRun], pictures: Pictures) -> Iterator[Section]:
@@ -36,6 +43,7 @@ def signals(runs: Sequence[ReportedRun], pictures: Pictures) -> Iterator[Section
         if len(names) > SIGNALS_MAX:
             shown = f"The figures show the first {SIGNALS_MAX} of {len(names):,} names."
             found.append(Remark(f"{shown} The table, decmesh live and decmesh export have all."))
+        found += _baseline_figures(runs, pictures)
         found += [*_figures(runs, names[:SIGNALS_MAX], pictures), _table(runs)]
     if found:
         yield Section("signals", "Signals", found)
@@ -47,6 +55,23 @@ def _dropped(runs: Sequence[ReportedRun]) -> Iterator[Remark]:
         if text := ", ".join(f"{count:,} of {joint}" for joint, count in counts if count):
             effect = "The previous values hold in their place, so an extreme can be missing."
             yield from remarks(runs, [run], f"Signal reports were dropped: {text}. {effect}")
+
+
+def _baseline_figures(runs: Sequence[ReportedRun], pictures: Pictures) -> Iterator[Figure]:
+    by_joint: dict[str, list[ReportedRun]] = {}
+    for run in runs:
+        for board, joint in enumerate(run.joints):
+            if is_compared(run.recording.trajectory, board):
+                by_joint.setdefault(joint, []).append(run)
+    for joint, compared in by_joint.items():
+        yield from pictures.add_per_run(
+            f"baseline-{joint}",
+            compared,
+            partial(baseline_chart, joint=joint),
+            title=f"The law of {joint} and its baseline",
+            reading=BASELINE_CAPTION,
+            wide=True,
+        )
 
 
 def _figures(runs: Sequence[ReportedRun], names: list[str], pictures: Pictures) -> Iterator[Figure]:

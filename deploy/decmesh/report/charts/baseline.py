@@ -1,0 +1,91 @@
+"""The torques of a law and of its baseline, and their difference."""
+
+from collections.abc import Sequence
+
+import numpy as np
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
+from matplotlib.ticker import MaxNLocator
+
+from decmesh.metrics.judging.first_mismatch import first_mismatch, limited_joint
+from decmesh.metrics.measures.mismatch import LOAD_SHARE, MISMATCH, compared_torques, load_nm
+from decmesh.plots.drawing import INK, SEGMENT_COLOURS, time_limits_s
+from decmesh.plots.figures import WIDTH_IN
+from decmesh.plots.legends import add_legend
+from decmesh.plots.limit_lines import LIMIT_COLOUR, LINE, draw_limits, range_with_limits
+from decmesh.plots.signal_steps import Steps, signal_steps
+from decmesh.plots.text_size import names_width_in
+from decmesh.report.charts import strips
+from decmesh.report.charts.signals import LEGEND_ROW_IN, Style, value_limits
+from decmesh.report.charts.timeline import draw_timeline, lane_names
+from decmesh.report.runs import ReportedRun
+from decmesh.scenario.requirements import Requirement
+
+PANEL_IN = 1.1
+LAW: Style = {"color": SEGMENT_COLOURS[0], "linewidth": 0.9}
+BASELINE: Style = {"color": SEGMENT_COLOURS[1], "linewidth": 0.9, "linestyle": (0, (3, 2))}
+DIFFERENCE: Style = {"color": INK, "linewidth": 0.7}
+MARK: Style = {"color": LIMIT_COLOUR, "linewidth": 1.0, "zorder": 4}
+
+
+def baseline_chart(run: ReportedRun, joint: str) -> Figure:
+    """Draw a joint that has `compared_torques`."""
+    trajectory, board = run.recording.trajectory, run.joints.index(joint)
+    tick_s, time_s = trajectory.tick_s, time_limits_s(trajectory)
+    torques = compared_torques(trajectory, board)
+    assert torques is not None
+    law, baseline, difference = (signal_steps(each, trajectory.start_tick) for each in torques)
+    lanes = lane_names(run.analysis.spans)
+    left_in = names_width_in(lanes, strips.ROW_SIZE, strips.LEFT_IN) if lanes else strips.LEFT_IN
+    heights = [LEGEND_ROW_IN, PANEL_IN, PANEL_IN, *[strips.LANE_IN * len(lanes)] * bool(lanes)]
+    key, both, apart, *timeline = strips.stacked_panels(heights, time_s, left_in)
+    limits = [each for each in run.limits if limited_joint(each) == joint]
+    _draw_curves(both, f"Torque of {joint} (N m)", [(law, LAW), (baseline, BASELINE)], tick_s)
+    _draw_curves(apart, "Law minus baseline (N m)", [(difference, DIFFERENCE)], tick_s)
+    mirrored = [each._replace(limit=-each.limit) for each in limits]
+    apart.set_ylim(range_with_limits(apart.get_ylim(), [*limits, *mirrored]))
+    draw_limits(apart, limits)
+    for each in mirrored:
+        apart.axhline(each.limit, **LINE)
+    styles = {"law": LAW, "baseline": BASELINE}
+    if (row := marked_row(run, joint)) is not None:
+        first_s = (trajectory.start_tick + row) * tick_s
+        styles[f"first mismatch at {first_s:.9g} s"] = MARK | {"marker": "^", "markersize": 4}
+        for axes in (both, apart):
+            axes.axvline(first_s, marker="^", markersize=4, markevery=[0], clip_on=False, **MARK)
+    key.set_axis_off()
+    handles = [Line2D([], [], **style) for style in styles.values()]
+    add_legend(key, handles, [*styles], ncols=len(styles), loc="center left", borderaxespad=0.0)
+    for axes in timeline:
+        plot_in = WIDTH_IN - left_in - strips.RIGHT_IN
+        draw_timeline(axes, run.analysis.spans, tick_s, time_s, plot_in)
+        strips.label_rows(axes, lanes[::-1])
+        strips.strip_title(axes, "Faults and commands")
+    lowest = [apart, *timeline][-1]
+    lowest.tick_params(labelbottom=True)
+    lowest.set_xlabel("Time (s)")
+    assert isinstance(key.figure, Figure)
+    return key.figure
+
+
+def marked_row(run: ReportedRun, joint: str) -> int | None:
+    """Return the row in which the laws first part, by the joint's limits or else the default."""
+    trajectory = run.recording.trajectory
+    default_nm = LOAD_SHARE * load_nm(trajectory.scenario, run.joints.index(joint))
+    limits = [each for each in run.limits if limited_joint(each) == joint]
+    limits = limits or [Requirement(f"{joint}.{MISMATCH}", "<=", default_nm)]
+    found = (first_mismatch(trajectory, each) for each in limits)
+    return min((first.onset for first in found if first), default=None)
+
+
+def _draw_curves(
+    axes: Axes, title: str, curves: Sequence[tuple[Steps, Style]], tick_s: float
+) -> None:
+    strips.strip_title(axes, title)
+    axes.set_ylim(value_limits(curve for curve, _ in curves))
+    axes.yaxis.set_major_locator(MaxNLocator(5, steps=[1, 2, 5, 10]))
+    axes.yaxis.set_major_formatter("{x:.6g}")
+    for curve, style in curves:
+        values = np.where(curve.on_scale, curve.values, np.nan)
+        axes.plot(curve.ticks * tick_s, values, drawstyle="steps-post", **style)

@@ -1,0 +1,124 @@
+"""The description of a mismatch between a law and its baseline, in each output."""
+
+import re
+from io import StringIO
+from pathlib import Path
+
+import pytest
+from rich.console import Console
+
+import decmesh
+from decmesh.live.recorded_run import RecordedRun
+from decmesh.live.recorded_timeline import RecordedTimeline
+from decmesh.metrics.judging.first_mismatch import accepted_nm
+from decmesh.metrics.measures.mismatch import DIFFERENCE_SIGNAL, load_nm
+from decmesh.recording.reading import read_recording
+from decmesh.scenario.load import load
+from decmesh.text.overview import Advice, labelled_grid
+from tests.commands import decmesh as command
+
+LAWS = """
+import decmesh
+
+
+class Model:
+    offset = 0.0
+
+    def __init__(self, config):
+        pass
+
+    def torque_nm(self, seen):
+        extra = self.offset * (seen.tick >= 100)
+        decmesh.record("extra_nm", extra)
+        decmesh.record("glitch", self.offset * (seen.tick == 20))
+        decmesh.record("cause", self.offset * (seen.tick >= 80))
+        return extra - 200 * seen.error_rad - 20 * seen.rate_rad_s
+
+
+class Port(Model):
+    offset = 1.5
+"""
+SCENARIO = """
+extends = "paper"
+run.duration_s = 0.2
+board.hip = { controller = "ported_laws:Port", baseline = "ported_laws:Model" }
+"""
+LIMIT = "hip.mismatch_nm <= 0.1"
+ACCEPTED = 'require = ["hip.mismatch_nm <= 5"]'
+
+
+@pytest.fixture
+def scenario(tmp_path: Path, _in_empty_folder: None) -> Path:
+    (tmp_path / "ported_laws.py").write_text(LAWS)
+    (path := tmp_path / "port.toml").write_text(SCENARIO)
+    return path
+
+
+def message_of(scenario: Path, requirement: str) -> str:
+    return decmesh.run(scenario, set={"require": [requirement]}).requirements[0].message
+
+
+@pytest.mark.slow
+def test_a_failure_gives_the_size_the_time_the_torques_and_the_first_signal(scenario: Path) -> None:
+    message = message_of(scenario, LIMIT)
+    assert "which is 2 % of hip's load (m g h = 73.58 N m)" in message
+    assert re.search("the laws part at 0.1 s, while hip is running and (en|dis)abled", message)
+    torques = re.search(r"yours gives (\S+) N m and the baseline (\S+) N m", message)
+    assert torques
+    assert float(torques[1]) - float(torques[2]) == pytest.approx(1.5, abs=0.01)
+    assert "the first signal to differ is hip.cause, with 1.5 instead of 0 at 0.08 s" in message
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("requirement", "first"),
+    [
+        (LIMIT, "part at 0.1 s"),
+        ("hip.mismatch_nm == 0", "part at 0.1 s"),
+        ("hip.mismatch_nm < 1.5", "part at 0.1 s"),
+        ("hip.mismatch_nm[0.15s..] <= 1", "at 0.15 s, yours"),
+    ],
+)
+def test_the_printed_line_accepts_the_run(scenario: Path, requirement: str, first: str) -> None:
+    message = message_of(scenario, requirement)
+    assert first in message
+    (line,) = re.findall(r'require = \[".*"\]', message)
+    scenario.write_text(line + SCENARIO)
+    (result,) = decmesh.run(scenario).requirements
+    assert result.met
+    assert "the laws part" not in result.message
+
+
+@pytest.mark.slow
+@pytest.mark.processes
+def test_all_outputs_show_the_same_mismatch(scenario: Path) -> None:
+    message, folder = message_of(scenario, LIMIT), scenario.parent
+    scenario.write_text(f'require = ["{LIMIT}"]{SCENARIO}')
+    assert message in " ".join(str(decmesh.test(scenario, workers=1)).split())
+    printed = command("run", "port.toml", "--twin", "--report", "--out", "run", cwd=folder).stdout
+    assert message in " ".join(printed.split())
+    assert "first mismatch at 0.1 s" in (folder / "run/figures/baseline-hip.svg").read_text()
+    timeline = RecordedTimeline(RecordedRun("run", read_recording(folder / "run")))
+    signals = timeline._signals
+    assert {"law_nm", "baseline_nm"} < signals.keys()
+    assert signals[DIFFERENCE_SIGNAL][2].values[[99, 100]] == pytest.approx([0.0, 1.5])
+
+
+@pytest.mark.parametrize("width", [55, 80])
+def test_a_terminal_does_not_wrap_the_line(width: int) -> None:
+    for words in range(12):
+        (grid := labelled_grid()).add_row("Verdict", Advice("abc " * words + ACCEPTED))
+        Console(file=(out := StringIO()), width=width).print(grid)
+        assert ACCEPTED in out.getvalue()
+
+
+@pytest.mark.parametrize(("value", "limit"), [(1e-4, 2e-4), (0.19, 0.5), (0.26, 1), (80, 200)])
+def test_an_accepted_limit_is_round_and_has_headroom(value: float, limit: float) -> None:
+    assert accepted_nm(value) == limit
+
+
+def test_the_load_is_the_weight_of_all_carried_segments_times_their_height() -> None:
+    paper = load("paper")
+    _, thigh, trunk = (board.link for board in paper.boards)
+    moment = thigh.mass_kg * thigh.com_m + trunk.mass_kg * (thigh.length_m + trunk.com_m)
+    assert load_nm(paper, 1) == pytest.approx(9.81 * moment)
