@@ -36,7 +36,8 @@ def main() -> int:
             stop_at_end_of_input()
         config, rig = _load_config(arguments)
         name = config.joint
-        with flushed_before_exit(config.joint, needed=bool(config.controller or config.rule)):
+        has_code = bool(config.controller or config.baseline or config.rule)
+        with flushed_before_exit(config.joint, needed=has_code):
             return serve(
                 config,
                 rig,

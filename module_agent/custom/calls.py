@@ -6,7 +6,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, TypeVar
+
+T = TypeVar("T")
 
 ON_ERROR: ContextVar[Callable[[BaseException], None] | None] = ContextVar("on_error", default=None)
 """Receives each exception of custom code that becomes the fault of a board."""
@@ -27,8 +29,9 @@ class CallCounter:
     """
 
     def __init__(self) -> None:
-        self.published: Any = SimpleNamespace()
-        """Its `call` is the number of the running call, or 0. A worker puts shared memory here."""
+        self.published: Any = SimpleNamespace(is_baseline=False)
+        """Its `call` is the number of the running call, or 0, and `is_baseline` is true while a
+        baseline runs. A worker puts shared memory here."""
         self.awaited: str | None = None
         """The JSON program whose reply is awaited. A report of a hang names it, not our stack."""
         self._count = 0
@@ -58,6 +61,14 @@ class CallCounter:
             raise
         finally:
             self.end()
+
+    def call_baseline(self, function: Callable[..., T], *arguments: Any) -> T:
+        """Call or build a baseline, so that the report of a hang or a crash can name it."""
+        self.published.is_baseline = True
+        try:
+            return function(*arguments)
+        finally:
+            self.published.is_baseline = False
 
     def note_fork(self) -> None:
         """Mark this process as younger than the running call."""

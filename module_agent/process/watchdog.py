@@ -69,7 +69,8 @@ class Watchdog:
             idle_checks = idle_checks + 1 if count == last_count else 0
             last_count = count
             if idle_checks == CHECKS:
-                self.on_stuck(call_counter.awaited or self._location())
+                owner = "the baseline: " * call_counter.published.is_baseline
+                self.on_stuck(call_counter.awaited or owner + self._location())
             quiet_calls = 0
             is_stuck = idle_checks >= CHECKS
             while idle_checks and quiet_calls < QUIET_CALLS_MAX and (self.on_quiet() or is_stuck):

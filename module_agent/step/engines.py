@@ -25,8 +25,9 @@ from module_agent.step.sources import read_sources
 from protocol.robot.scenario import ScenarioError, UnfitMachineError
 from protocol.robot.step import StepSpec
 
-_started: dict[tuple[int, str, str], Path] = {}
-"""The file with which each board of this process has started, by run, joint and source."""
+_started: dict[tuple[int, str, str, bool], Path] = {}
+"""The file with which each board of this process has started, by run, joint and source. A law and
+its baseline can have the same source, so the last field is true for the baseline."""
 
 
 def build_engine(config: BoardConfig, run_id: int, incarnation: int) -> StepEngine:
@@ -37,7 +38,7 @@ def build_engine(config: BoardConfig, run_id: int, incarnation: int) -> StepEngi
     assert config.step is not None
     if config.step.serial is not None:
         return SerialChip(config, config.step.serial)
-    board = run_id, config.joint, config.step.path
+    board = run_id, config.joint, config.step.path, config.is_baseline
     if incarnation <= 1 or board not in _started:
         _started[board] = firmware_file(config)
     file, mcu = _started[board], config.mcu
@@ -121,7 +122,8 @@ def _is_elf_with(path: Path, spec: StepSpec) -> bool:
 def _as_scenario_error(config: BoardConfig) -> Iterator[None]:
     assert config.step is not None
     key = "source" if config.step.spec.kind == "source" else "mcu.elf"
-    key = key if config.compiled is None else "controller"
+    if config.compiled is not None:
+        key = "baseline" if config.is_baseline else "controller"
     try:
         yield
     except McuError as error:

@@ -40,7 +40,7 @@ def _sources(joint: str, scenario_file: str) -> list[Source]:
     if scenario is None or joint not in scenario.joints[: len(scenario.built_in)]:
         return []
     config = board_config(scenario, joint)
-    sources = config.controller, config.rule
+    sources = config.controller, config.baseline, config.rule
     return [source for source in sources if source and not isinstance(source, ProgramSource)]
 
 

@@ -36,7 +36,7 @@ class TwinHint:
 
 def _twin_is_equal_and_faster(scenario: Scenario) -> bool:
     """Only built-in code in C is certain to be faster: other code may gain from several cores."""
-    is_custom = scenario.election.rule or any(b.controller or b.step for b in scenario.boards)
+    is_custom = scenario.election.rule or any(b.custom_laws or b.step for b in scenario.boards)
     if scenario.realtime is not None or scenario.run.pace or scenario.external or is_custom:
         return False
     from decmesh.metrics.judging.requirements import check_in_process

@@ -61,7 +61,12 @@ _SANDBOX = str(PurePath(calls.__file__).parent)
 
 
 class _Published(ctypes.Structure):
-    _fields_ = (("call", ctypes.c_uint64), ("code", ctypes.c_int64), ("is_search", ctypes.c_bool))
+    _fields_ = (
+        ("call", ctypes.c_uint64),
+        ("code", ctypes.c_int64),
+        ("is_search", ctypes.c_bool),
+        ("is_baseline", ctypes.c_bool),
+    )
 
 
 class Frame(NamedTuple):
@@ -163,18 +168,22 @@ class CallWatch:
         self._hangs.functions.add((frame.file, frame.function) if frame else ("", ""))
         hung = "custom code hung again" if is_early else "custom code hung"
         what = "its import or constructor" if is_start else "a call"
-        return f"{hung}: {what} did not return within {limit_s:.3g} s{_at(frame)}"
+        return f"{hung}: {what} did not return within {limit_s:.3g} s{self._place(frame)}"
 
     def stuck_call(self, pid: int) -> str | None:
         """Describe a call that is slow but has not timed out, if there is one."""
         if self._waited_s < SEARCH_TIMEOUT_S or self.worker_end.published.call != self._call:
             return None
-        place = _at(_custom_frame(self._stack(pid)))
+        place = self._place(_custom_frame(self._stack(pid)))
         return f"a call of custom code did not return within {self._waited_s:.0f} s{place}"
 
     def crash_place(self) -> str:
         """Return ", at" and the source line of the custom code in which the worker has crashed."""
-        return _at(_custom_frame(_frames(self._read(0.0))))
+        return self._place(_custom_frame(_frames(self._read(0.0))))
+
+    def _place(self, frame: Frame | None) -> str:
+        is_baseline: bool = self.worker_end.published.is_baseline
+        return ", in the baseline" * is_baseline + _at(frame)
 
     def _repeat_timeout_s(self) -> float:
         if self._code < 0:

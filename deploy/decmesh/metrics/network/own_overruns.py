@@ -40,7 +40,7 @@ def own_overruns(times: RealtimeTimes, scenario: Scenario) -> list[OwnOverruns]:
     found = []
     for settings, board in zip(scenario.boards, times.boards, strict=True):
         is_external = settings.joint in scenario.rig.commands
-        is_custom = settings.controller or scenario.election.rule or is_external
+        is_custom = settings.custom_laws or scenario.election.rule or is_external
         if not is_custom or board.missed <= MISSED_SHARE_MAX * board.periods:
             continue
         period_ms = 1e3 / board.rate_hz

@@ -145,6 +145,7 @@ def rate_hz(scenario: Scenario, period_ticks: int) -> float:
 def _code_hashes(board: BoardSettings) -> Iterator[tuple[str, Setting]]:
     hashes = {
         "controller": board.controller and board.controller.sha256,
+        "baseline": board.custom_baseline and board.custom_baseline.sha256,
         "mcu.elf": board.mcu and board.mcu.elf_sha256,
     }
     if board.step is not None:

@@ -113,8 +113,8 @@ def validated(kind: type[AnyTable], values: object, path: str) -> AnyTable:
 
 
 def _validated_board(board: Table, path: str | None = None) -> BoardTable:
-    """Validate a board without its controller, which may still be a class."""
-    values = {key: value for key, value in board.items() if key != "controller"}
+    """Validate a board without its controller and baseline, which may still be classes."""
+    values = {key: value for key, value in board.items() if key not in ("controller", "baseline")}
     return validated(BoardTable, values, path or f"board.{board['joint']}")
 
 
