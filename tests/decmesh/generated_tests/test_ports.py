@@ -1,0 +1,82 @@
+"""C ports of Python laws, written without sight of the tests that compare them.
+
+`ports` has six correct pairs, and 20 mistakes as edits of the C files. All are model-labelled.
+"""
+
+import shutil
+import tomllib
+from pathlib import Path
+
+import pytest
+
+from protocol.process.exit_codes import ExitCode
+from tests.decmesh.generated_tests.projects import generate, run_tests
+from tests.module_agent.step.projects import needs_compiler
+
+PORTS = Path(__file__).parent / "ports"
+ROBOT = """
+extends = "paper"
+
+[board.hip]
+controller = "{file}:torque_nm"
+baseline = "{model}"
+"""
+ESCAPES = {"product-overflows", "state-as-boolean"}
+NEED_BENCH = {
+    "dwell-not-reset",
+    "heat-from-demand",
+    "integer-abs",
+    "integral-not-reset",
+    "stop-in-degrees",
+    "tracking-reversed",
+}
+"""The short test of the free robot finds all others."""
+
+
+def entries(kind):
+    listed = tomllib.loads((PORTS / f"{kind}s.toml").read_text("utf-8"))[kind]
+    return {each["name"]: each for each in listed}
+
+
+PAIRS, BUGS = entries("pair"), entries("bug")
+
+
+def install(folder, port):
+    text = (PORTS / port["file"]).read_text("utf-8")
+    edited = text.replace(port["old"], port["new"]) if "old" in port else text
+    (folder / port["file"]).write_text(edited, "utf-8")
+    (folder / "robot.toml").write_text(ROBOT.format_map(port), "utf-8")
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    """Return a project whose tests are written once. They do not depend on the law."""
+    folder = shutil.copytree(PORTS, tmp_path_factory.mktemp("ports") / "project")
+    install(folder, PAIRS["slew-pid"])
+    generate(folder)
+    return folder
+
+
+def test_each_edit_applies_in_one_place():
+    counts = [(PORTS / bug["file"]).read_text("utf-8").count(bug["old"]) for bug in BUGS.values()]
+    assert counts == [1] * 20
+
+
+@pytest.mark.slow
+@needs_compiler
+@pytest.mark.parametrize("name", PAIRS)
+def test_a_correct_port_passes(folder, name):
+    install(folder, PAIRS[name])
+    result = run_tests(folder, "tests/baseline-hip-free.toml", "tests/baseline-hip-bench.toml")
+    assert result.returncode == ExitCode.OK, result.stdout
+
+
+@pytest.mark.slow
+@needs_compiler
+@pytest.mark.parametrize("name", [name for name in BUGS if name not in ESCAPES])
+def test_a_porting_mistake_gives_a_mismatch(folder, name):
+    install(folder, BUGS[name])
+    test = "bench" if name in NEED_BENCH else "free"
+    result = run_tests(folder, f"tests/baseline-hip-{test}.toml")
+    assert result.returncode == ExitCode.VIOLATED, result.stdout
+    assert "hip.mismatch_nm <= 0.074 is violated" in result.stdout
