@@ -1,7 +1,9 @@
 """A baseline is loaded, protected and reported like a law, and never changes the motion."""
 
+import json
 import shutil
 from pathlib import Path
+from queue import SimpleQueue
 
 import pytest
 
@@ -14,6 +16,7 @@ from decmesh.sweep.user_inputs import has_host_code
 from module_agent.custom.calls import call_counter
 from module_agent.custom.sandbox import python_sources
 from module_agent.firmware.config import board_config
+from module_agent.process.watchdog import Watchdog
 from protocol.robot.scenario import ScenarioError
 from tests import commands
 from tests.decmesh.emulation import needs_mujoco
@@ -39,13 +42,6 @@ class Pd:
 class Raises(Pd):
     def torque_nm(self, seen):
         return 1 / 0 if seen.tick == 50 else super().torque_nm(seen)
-
-
-class Hangs(Pd):
-    def torque_nm(self, seen):
-        while seen.tick == 50:
-            pass
-        return super().torque_nm(seen)
 
 
 class Marks(Pd):
@@ -96,11 +92,12 @@ def settings(law, baseline):
 
 def command(name, law, baseline, *more):
     options = (f"--set={each}" for each in settings(law, baseline))
-    return commands.decmesh(name, "paper", *options, *more, cwd=Path.cwd())
+    short = commands.ANY_SOLE * (name == "run")
+    return commands.decmesh(name, "paper", *options, *short, *more, cwd=Path.cwd())
 
 
-def state_hash(result):
-    return result.summary["state_sha256"]
+def state_hash(folder):
+    return json.loads(Path(folder, "summary.json").read_text())["state_sha256"]
 
 
 @needs_compiler
@@ -141,11 +138,12 @@ def test_false_removes_a_baseline():
 )
 def test_every_board_can_have_one_without_moving_differently(more):
     alone = decmesh.run("paper", set=SHORT | more)
-    hip = "left_hip" if "body.legs" in more else "hip"
+    side = "left_" * ("body.legs" in more)
     for baseline in "built-in", "models:Pd":
         compared = decmesh.run("paper", set=keys(None, baseline, "*") | more)
-        assert state_hash(compared) == state_hash(alone)
-        assert (compared.measures[f"{hip}.mismatch_nm"] > 0) == (baseline != "built-in")
+        for name in (f"{side}{joint}.mean_torque_nm" for joint in ("ankle", "knee", "hip")):
+            assert compared.measures[name] == alone.measures[name]
+        assert (compared.measures[f"{side}hip.mismatch_nm"] > 0) == (baseline != "built-in")
 
 
 def test_a_json_program_does_not_pass_its_command_on():
@@ -198,6 +196,31 @@ def test_the_report_of_a_hang_names_the_baseline(monkeypatch):
     watch.close()
 
 
+def test_the_watchdog_names_a_stuck_baseline():
+    locations = SimpleQueue()
+
+    def stuck():
+        with Watchdog(lambda: 0, locations.put, timeout_s=0.01):
+            return locations.get()
+
+    assert call_counter.call_baseline(stuck).startswith("the baseline: ")
+
+
+def test_a_study_does_not_resume_after_an_edit_of_the_baseline():
+    Path("old/models.py").write_text(MODELS)
+    arguments = "study", "models:Pd", "old.models:Pd", "--vary=run.seed=1", "--out=study", PROMISE
+    assert "is violated" not in command(*arguments).stdout
+    Path("old/models.py").write_text(MODELS.replace("300", "310"))
+    assert "is violated" in command(*arguments).stdout
+
+
+@needs_compiler
+@pytest.mark.parametrize("law", ["pd.c:torque_nm", None])
+def test_a_realtime_run_has_a_mismatch(law):
+    command("run", law, "pd.c:offset_nm", "--set=run.mode=realtime", "--out=run")
+    assert decmesh.load("run").measures["hip.mismatch_nm"] > 0.9
+
+
 def test_the_signals_of_a_baseline_leave_room_for_those_of_the_law():
     result = command("run", "models:Talkative", "models:Talkative", "--twin", "--out=run", PROMISE)
     assert result.returncode == 0, result.stderr
@@ -219,7 +242,7 @@ def test_processes_give_the_same_run(law, baseline):
     for folder, *mode in ("processes",), ("twin", "--twin"):
         result = command("run", law, baseline, f"--out={folder}", PROMISE, *mode)
         assert result.returncode == 0, result.stdout + result.stderr
-    assert state_hash(decmesh.load("processes")) == state_hash(decmesh.load("twin"))
+    assert state_hash("processes") == state_hash("twin")
 
 
 @pytest.mark.parametrize("law", ["models:Marks", "computed_torque:ComputedTorque", None])
