@@ -146,6 +146,28 @@ def test_every_board_can_have_one_without_moving_differently(more):
         assert (compared.measures[f"{side}hip.mismatch_nm"] > 0) == (baseline != "built-in")
 
 
+def test_a_class_object_can_be_a_baseline():
+    class Offset:
+        def __init__(self, _config):
+            pass
+
+        def torque_nm(self, seen):
+            return 1 - 300 * seen.error_rad - 40 * seen.rate_rad_s
+
+    result = decmesh.run("paper", set=keys("models:Pd", Offset))
+    assert result.measures["hip.mismatch_nm"] == pytest.approx(1)
+
+
+@needs_compiler
+def test_a_baseline_in_c_keeps_its_build_keys_beside_a_python_law():
+    Path("pd.c").write_text(PD.replace("300", "KP"))
+    arguments = "--twin", "--out=run", "--set=board.hip.defines={KP=300}", PROMISE
+    assert command("run", "models:Pd", "pd.c:torque_nm", *arguments).returncode == 0
+    commands.decmesh("save", "run", "--out=saved.toml", cwd=Path.cwd())
+    original = load("paper", [*settings("models:Pd", "pd.c:torque_nm"), "board.hip.defines.KP=300"])
+    assert load("saved.toml", []).boards[2].baseline == original.boards[2].baseline
+
+
 def test_a_json_program_does_not_pass_its_command_on():
     program = {"board.hip.params.command": f"{{python}} -IS '{AGENT}'"}
     result = decmesh.run("paper", set=keys("program:Program", "models:Pd") | program)

@@ -31,6 +31,7 @@ WIRELESS, KEEP_LAST = "election.medium=wireless", "election.incomplete=keep-last
 RING, OVERRUN = 'network.spare_links=["ankle-hip"]', "board.ankle.clock.overrun_at_s=[0.5]"
 SOCKET = 'socket=[{name="neck", segment="trunk"}]'
 UART = STEP, "bus.kind=uart"
+BASELINE = "board.hip.baseline=built-in"
 
 
 def event(keys):
@@ -118,6 +119,12 @@ LIMITS = {
     "Built-in firmware, emulated chip: A Python controller": [
         ("Python", "paper", CHIP, f"board.hip.{PYTHON}")
     ],
+    "Baseline: Step boards, mailbox firmware, external programs": [
+        ("hip.baseline", "paper", BASELINE, board) for board in (STEP, CHIP, PROGRAM)
+    ],
+    "Baseline: A JSON program as the baseline": [
+        ("baseline: a JSON program", "paper", "board.hip.baseline=program:Program")
+    ],
     'Wireless: `election.incomplete = "keep-last"`': [("keep-last", "wireless", KEEP_LAST)],
     "Wireless: Compact frames": [("compact", "wireless", COMPACT)],
     'Quorum: `election.incomplete = "keep-last"`': [
@@ -144,6 +151,7 @@ LIMITS = {
 }
 """For each row, its cases: a pattern of the error, a scenario and its settings."""
 COMMAND_FEATURES = {
+    "Baseline": [("cannot package a baseline", BASELINE)],
     "Own timers": [("election.timer", "election.timer=gossip")],
     "Realtime": [("realtime|lockstep", REALTIME)],
     "Realtime recording": [("is a realtime run",)],
