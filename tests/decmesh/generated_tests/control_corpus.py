@@ -43,7 +43,7 @@ MISTAKES = {
     "design_laws:OneSidedAntiWindUp": "hip-wind-up",
     "design_laws:LimitLosesSign": "hip-saturation",
     "design_laws:SoftLimitWithWrongSign": "range",
-    "design_laws:RampStartsAtZero": None,
+    "design_laws:RampStartsAtZero": "bow",
     "design_laws:IgnoresElection": "hip-elections",
     "design_laws:FirstDifferenceFromZero": "hip-far",
     "design_laws:ZeroTorqueOnLoss": "knee-lossy",

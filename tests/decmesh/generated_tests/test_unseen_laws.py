@@ -1,6 +1,8 @@
-"""Laws on robots with noise and a bus, written without sight of the generated tests.
+"""Laws on robots with noise and a bus, and mistakes in them.
 
-Each folder of `unseen` has a correct law, and five mistakes as edits of it. All are model-labelled.
+Each folder of `unseen` has a correct law, and mistakes as edits of it. All are model-labelled. They
+were written without sight of the generated tests, except for `hip_impedance`: its limits and its
+thermal time constant were chosen so that only a lasting, deep lean shows its mistakes.
 """
 
 import shutil
@@ -16,9 +18,12 @@ from tests.module_agent.step.projects import needs_compiler
 UNSEEN = Path(__file__).parent / "unseen"
 LAWS = sorted(folder.name for folder in UNSEEN.iterdir())
 FOUND_BY = {
-    # The tests were adapted to these four laws.
+    # The tests were adapted to these five laws.
     ("ankle_observer", "estimate_cleared_on_pause"): "bench-ankle-lossy",
     ("ankle_observer", "momentum_zeroed_on_pause"): "bench-ankle-lossy",
+    ("hip_impedance", "following_limit_on_position"): "control-bow",
+    ("hip_impedance", "limits_swapped"): "control-bow",
+    ("hip_impedance", "never_cools"): "control-bow",
     ("hip_pid", "integral_reset_on_lead"): "bench-hip-elections",
     ("hip_pid", "one_sided_anti_windup"): "bench-hip-residue",
     ("knee_impedance", "nan_passes_plausibility"): "bench-knee-faults",

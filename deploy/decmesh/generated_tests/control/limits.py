@@ -24,13 +24,15 @@ from decmesh.metrics.posture.lost_posture import FAR_RAD
 from decmesh.scenario.joint_terms import JointMeasure
 
 ENERGY_FACTOR = 2.5
-ENERGY_OF_MGH = 0.005
+ENERGY_OF_MGH, ENERGY_OF_MGH_IN_BOW = 0.005, 0.015
 """Further energy, with which a law may move to its own rest."""
 LEAN_FACTOR, SLACK_DEG = 1.75, 1.0
 HANGING_DEG = 90.0
 """Beyond this, a segment hangs, and `standing_deg` shows nothing of the others."""
 RETURNED_DEG = round(degrees(FAR_RAD))
 """After a reference that it may refuse, a joint is judged as by the warning `off-reference`."""
+KEPT_SHARE = 0.85
+"""No test demands more of `Posture.bow_deg`, because a soft limit may act early."""
 MOVED_SHARE, REACHED_SHARE, OVERSHOOT_FACTOR = 0.6, 0.5, 1.5
 
 
@@ -81,7 +83,8 @@ def limits(
     yield from _lean_limits(theme.posture, [each.standing_deg for each in motions])
     energy_j = ENERGY_FACTOR * max(each.energy_j for each in motions)
     energy_j = max(energy_j, largest.energy_j if largest else 0.0)
-    energy_j += ENERGY_OF_MGH * robot.toppling_nm
+    share = ENERGY_OF_MGH_IN_BOW if theme.posture.bow_deg else ENERGY_OF_MGH
+    energy_j += share * robot.toppling_nm
     yield Limit(f"energy_j <= {_number(energy_j)}", "The joints do little needless work.")
     ends_s = accumulate(step.length_s for step in theme.steps)
     for step, end_s in zip(theme.steps, ends_s, strict=True):
@@ -104,6 +107,8 @@ def _lean_limits(posture: Posture, leans_deg: Sequence[float]) -> Iterator[Limit
     room_deg = LEAN_FACTOR * max(abs(each - rest_deg) for each in leans_deg) + SLACK_DEG
     meaning = "No segment leans much further than with the built-in law."
     yield Limit(f"standing_deg <= {_number(rest_deg + room_deg)}", meaning)
+    if (least_deg := min(rest_deg - room_deg, KEPT_SHARE * posture.bow_deg)) > 0:
+        yield Limit(f"standing_deg >= {_number(least_deg)}", "The robot keeps its bow.")
 
 
 def _move_limits(

@@ -1,6 +1,6 @@
 """The tests on the free robot: one function per theme."""
 
-from decmesh.generated_tests.control.postures import Standing
+from decmesh.generated_tests.control.postures import Standing, bows
 from decmesh.generated_tests.control.robot import Posture, Robot
 from decmesh.generated_tests.control.steps import (
     Sized,
@@ -60,6 +60,22 @@ def large_moves(standing: Standing, sign: int) -> Theme | Omission:
         margin=1.5,
         tracks=True,
     )
+
+
+def bow(standing: Standing) -> Theme | Omission:
+    """A lasting load. The robot starts in the bow, and so leans further than a step allows."""
+    name = "control-bow.toml"
+    for posture in bows(standing):
+        theme = Theme(
+            name,
+            "The free robot rests in a bow, so its joints carry a lasting load. It is then pushed.",
+            posture,
+            [wait(6), push(standing.robot, 0.25)],
+            allow=(*LARGE, *OF_STATIC_ERROR),
+        )
+        if standing.calibration.first_problem(theme, follows=False) is None:
+            return theme
+    return Omission(name, "no segment can hold a forward lean with the built-in boards")
 
 
 def pushes(standing: Standing) -> Theme:
