@@ -122,3 +122,11 @@ def test_the_load_is_the_weight_of_all_carried_segments_times_their_height() -> 
     _, thigh, trunk = (board.link for board in paper.boards)
     moment = thigh.mass_kg * thigh.com_m + trunk.mass_kg * (thigh.length_m + trunk.com_m)
     assert load_nm(paper, 1) == pytest.approx(9.81 * moment)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("condition", "is_brief"), [(">= 100", False), ("== 100", True)])
+def test_the_discount_of_a_brief_difference_is_stated(scenario, condition, is_brief):
+    laws = LAWS.replace(">= 100", condition).replace("offset = 1.5", "offset = 40.0")
+    scenario.with_name("ported_laws.py").write_text(laws)
+    assert ("10 % of a difference under 5 ticks" in message_of(scenario, LIMIT)) == is_brief
