@@ -60,7 +60,8 @@ def test_a_module_that_no_gain_can_hold_is_named():
     result = tune(*FREE_SOCKET, "--module", "neck=crate.toml", "--gains", "gravity")
     assert result.exit_code == ExitCode.FELL
     chatter = [line for line in result.stdout.splitlines() if "chatters" in line]
-    assert [line.partition(":")[0] for line in chatter] == ["- with crate in neck"]
+    cases = [line.partition(":")[0] for line in chatter]
+    assert cases == ["- with crate in neck", "- while modules are plugged"]
 
 
 @pytest.mark.slow

@@ -68,7 +68,8 @@ def test_a_failure_due_to_the_scenarios_faults_is_explained():
 
 @pytest.mark.slow
 def test_a_drift_with_elections_names_a_joint():
-    (problem,) = verify_standing(load("paper", DRIFTING), 0.1).problems
+    problem, later = verify_standing(load("paper", DRIFTING), 0.1).problems
+    assert "off-reference" in later  # The follow-up confirms the drift.
     assert re.search(r"do not decay \(.*\): (ankle|knee|hip) deviates most$", problem)
 
 
