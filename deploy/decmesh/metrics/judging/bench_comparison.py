@@ -13,6 +13,7 @@ import numpy as np
 
 from decmesh.metrics.injected.motor_faults import has_fault
 from decmesh.metrics.judging.allow_lists import OF_BASELINE
+from decmesh.metrics.measures.mismatch import MISMATCH
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.joint_terms import is_joint_measure, parse_joint_measure
 from decmesh.scenario.requirements import required_measures
@@ -36,4 +37,4 @@ def is_bench_comparison(run: Trajectory, allow: Collection[str]) -> bool:
 
 
 def _is_mismatch(name: str) -> bool:
-    return is_joint_measure(name) and parse_joint_measure(name).quantity == "mismatch_nm"
+    return is_joint_measure(name) and parse_joint_measure(name).quantity == MISMATCH
