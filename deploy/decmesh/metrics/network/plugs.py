@@ -13,7 +13,8 @@ import numpy as np
 from decmesh.metrics.injected.lost_events import LostEvent
 from decmesh.metrics.injected.unplugs import abandoned_unplugs
 from decmesh.metrics.network.election_latency import decision_tick
-from decmesh.metrics.network.heals import correct_election_tick, decided_before, delay_text
+from decmesh.metrics.network.heals import decided_before, delay_text, timed_recovery
+from decmesh.metrics.network.recovery_parts import RecoveryParts
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import BLOCK_ROWS, take
@@ -53,6 +54,9 @@ class PlugTiming(NamedTuple):
     correct_election_s: float | None = None
     """Time until the decision of its first election with agreement and exactly one winner, which is
     not a stale leader; None if it took part in none."""
+    recovery_parts_ms: RecoveryParts | None = None
+    """The [parts](elections.md#recovery) of that time: `boot`, `wait`, `failed_elections` and
+    `agreeing_election`. Parts of 0 are omitted. None without a correct election."""
 
 
 def plug_timings(run: Trajectory, epochs: Epochs | None) -> list[PlugTiming]:
@@ -62,12 +66,13 @@ def plug_timings(run: Trajectory, epochs: Epochs | None) -> list[PlugTiming]:
         if run.start_tick <= plug.tick < run.end_tick:
             torque = _first_torque(run, board, ticks)
             election = _first_vote(run, epochs, board, ticks)
-            correct = correct_election_tick(run, epochs, ticks, board)
+            correct_s, parts = timed_recovery(run, epochs, plug.tick, ticks, board)
             timings.append(
                 plug._replace(
                     first_torque_s=_since_s(run, plug, torque),
                     first_election_s=_since_s(run, plug, election),
-                    correct_election_s=_since_s(run, plug, correct),
+                    correct_election_s=correct_s,
+                    recovery_parts_ms=parts,
                 )
             )
     return sorted(timings, key=lambda plug: plug.tick)
@@ -82,7 +87,7 @@ def skipped_boot_text(run: Trajectory, plug: PlugTiming) -> str:
         for tick, event in run.events
     ):
         return ""
-    return "; a restart by hand skips the boot time (clock.start_up_ms)"
+    return "a restart by hand skips the boot time (clock.start_up_ms)"
 
 
 def plug_lines(plugs: list[dict[str, Any]], run: Trajectory) -> Iterator[str]:
@@ -95,7 +100,7 @@ def plug_lines(plugs: list[dict[str, Any]], run: Trajectory) -> Iterator[str]:
         )
         if plug.first_election_s is not None:
             result += f", {delay_text(plug.correct_election_s)}"
-        result += skipped_boot_text(run, plug)
+        result = "; ".join(filter(None, [result, skipped_boot_text(run, plug)]))
         if plug.rejected is not None:
             result = f"rejected: {plug.rejected}"
         yield f"{_name(plug)} at {plug.tick * run.tick_s:.3f} s: {result}"
