@@ -1,23 +1,26 @@
 """The entries of the page's list of events, with their full text and their short log line."""
 
 from collections import deque
-from collections.abc import Iterable, Iterator
-from itertools import groupby
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby, islice
 from operator import itemgetter
 from pathlib import Path
+from threading import Lock
+from typing import TypedDict
 
+from decmesh.live.event_feed import EventFeed, TimedEvent
 from decmesh.live.live_recoveries import LiveRecoveries
-from decmesh.live.spool_tail import SpoolTail
 from decmesh.live.view import EVENT, PROBLEM, EventView
+from decmesh.metrics.injected.event_timeline import initial_conditions
 from decmesh.recording.source import INVALID
 from decmesh.text.fault_rows import Recovery
 from plant_server.process.changes import Changes
 from protocol.robot.event_text import EventFormatter, ProblemEvent
-from protocol.robot.events import Admission, Event, LinkCommand, is_initial_admission
-from protocol.robot.link_traces import LinkTraces, has_trace_keys
+from protocol.robot.events import Event, LinkCommand, is_initial_admission
+from protocol.robot.link_traces import LinkTraces
 
-EVENTS_KEPT = 1000
-"""Of a running robot."""
+EVENTS_KEPT = 5000
+"""Of a running robot; the page keeps as many."""
 RECOVERY = "recovery"
 """The kind of the entry with a recovery time."""
 
@@ -38,65 +41,88 @@ class EventViews:
     def of(self, events: Iterable[tuple[int, Event]]) -> Iterator[EventView]:
         """Yield the entries of the next ticks, which must be complete."""
         for tick, group in groupby(events, itemgetter(0)):
-            listed = [event for _, event in group if self.is_listed(tick, event)]
+            listed = [event for _, event in group if self._is_listed(tick, event)]
             briefs = {id(event): text for event, text in self._changes.lines(listed)}
             for event in listed:
                 kind = PROBLEM if isinstance(event, ProblemEvent) else EVENT
                 brief = briefs.get(id(event), "")
                 yield EventView(tick, self._formatter.event(event), kind, brief=brief)
 
-    def is_listed(self, tick: int, event: Event) -> bool:
-        """Return whether an event gets an entry."""
+    def _is_listed(self, tick: int, event: Event) -> bool:
         is_step = self.traces is not None and self.traces.is_step(tick, event)
         return not is_step and not is_initial_admission(tick, event)
 
 
-class LiveEvents:
-    """The newest entries of a running robot. Only a local `spool` reveals the steps of traces.
+class EventUpdate(TypedDict):
+    """The part of a page's update that concerns the list of events."""
 
-    The same holds for recoveries. They arrive late, after entries of later ticks.
+    events: list[EventView]
+    event_number: int
+    awaited_tick: int | None
+    """The oldest repair whose recovery time is still to come."""
+
+
+class LiveEvents:
+    """The newest entries of a running robot. One thread adds them, and any thread reads them.
+
+    Only a local `spool` reveals recoveries, the steps of traces, and all events of a burst.
+    Without one, `formatter` must have the links as they were before the first `add`.
     """
 
     def __init__(self, formatter: EventFormatter, spool: Path | None) -> None:
         self.count = 0
         """The number of entries so far, including those that have been discarded."""
-        self._views, self._spool = EventViews(formatter, None), spool
+        self._formatter, self._views = formatter, EventViews(formatter, None)
+        self._feed, self._lock = EventFeed(spool), Lock()
         self._newest = deque[EventView](maxlen=EVENTS_KEPT)
-        self._recoveries = LiveRecoveries(spool, formatter.tick_s)
+        self._recoveries: LiveRecoveries | None = None
+        self._awaited_tick: int | None = None
+        self._may_know_start = spool is None
 
-    def add(self, events: list[tuple[int, Event]], missed: int) -> None:
-        """Add the next events, with one entry that counts any that were missed before them."""
-        if self._views.traces is None and any(has_trace_keys(event) for _, event in events):
-            self._views.traces = _spooled_traces(self._spool)
-        added = [*self._views.of(events)]
-        if missed:
-            # Traces are the usual reason, and their steps are no news.
-            brief = "" if self._views.traces and self._views.traces.steps else None
-            added.insert(0, EventView(events[0][0], f"{missed} more events", brief=brief))
-        if missed or any(self._may_repair(*entry) for entry in events):
-            self._recoveries.expect(events[-1][0])
-        added += map(recovery_view, self._recoveries.take())
-        self._newest += added
-        self.count += len(added)
+    def add(self, newest: Sequence[TimedEvent], recorded: int) -> None:
+        """Add the last of the `recorded` events of the run."""
+        if self._may_know_start:
+            self._may_know_start = False
+            if len(newest) == recorded and not any(isinstance(e, LinkCommand) for _, e in newest):
+                self._list(EventView(0, text) for text in self._formatter.initial_faults())
+        self._feed.add_newest(newest, recorded)
+        self._list(self._taken())
 
-    def after(self, count: int) -> list[EventView]:
+    def follow_spool(self, plant_tick: int) -> None:
+        """Add the next ticks of the spool. A recovery can follow the entries of later ticks."""
+        parts = self._feed.read_spool(plant_tick)
+        if self._views.traces is None and (scenario := self._feed.scenario) is not None:
+            self._views.traces, self._recoveries = LinkTraces(scenario), LiveRecoveries(scenario)
+            self._list(EventView(0, text) for text in initial_conditions(scenario))
+        self._list(self._taken())
+        if parts and self._recoveries:
+            try:
+                found = self._recoveries.add(parts)
+            except INVALID:  # The timeline decodes the same frames, and reports the reason.
+                self._recoveries, found = None, []
+            self._list(map(recovery_view, found))
+
+    def after(self, count: int) -> EventUpdate:
         """Return the entries that are left of those after the first `count`."""
-        self._recoveries.check()  # Only an open page asks.
-        new = min(max(self.count - count, 0), len(self._newest))
-        return [self._newest[index] for index in range(-new, 0)]
+        with self._lock:
+            new = min(max(self.count - count, 0), len(self._newest))
+            events = [*islice(reversed(self._newest), new)][::-1]
+            return EventUpdate(
+                events=events, event_number=self.count, awaited_tick=self._awaited_tick
+            )
 
-    def _may_repair(self, tick: int, event: Event) -> bool:
-        return isinstance(event, Admission | LinkCommand) and self._views.is_listed(tick, event)
+    def _taken(self) -> Iterator[EventView]:
+        for lost, events in self._feed.take():
+            if lost:
+                yield EventView(events[0][0], f"{lost:,} more events; the recording has them")
+            if self._recoveries:
+                self._recoveries.expect(events)
+            yield from self._views.of(events)
 
-
-def _spooled_traces(spool: Path | None) -> LinkTraces | None:
-    """Return None if the scenario cannot be read yet. The timeline reports a lasting problem."""
-    if spool is None:
-        return None
-    try:
-        with spool.open("rb") as file:
-            tail = SpoolTail(file)
-            tail.read()
-    except (OSError, *INVALID):
-        return None
-    return None if tail.scenario is None else LinkTraces(tail.scenario)
+    def _list(self, views: Iterable[EventView]) -> None:
+        added = [*views]
+        awaited = self._recoveries.awaited if self._recoveries and self._feed.follows_spool else ()
+        with self._lock:
+            self._newest += added
+            self.count += len(added)
+            self._awaited_tick = min(awaited, default=None)

@@ -1,84 +1,190 @@
-"""The recovery times of a running robot, from the same analysis as its final result.
+"""The recovery times of a running robot, from the code that computes those of its final result.
 
-The analysis reads the whole spool in a subprocess. It therefore runs only while a page is open, and
-only from a possible repair until that repair's recovery is known.
+That code evaluates a window of ticks, from just before the oldest repair whose recovery is awaited
+to the newest tick of the spool. No frame is decoded while no recovery is awaited.
 """
 
-import subprocess
-from contextlib import suppress
-from math import inf
-from pathlib import Path
-from threading import Lock
+from collections import deque
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
 
-import msgspec
+import numpy as np
 
-from decmesh.live.paced_analysis import PacedAnalysis
-from decmesh.text.fault_rows import Recovery
-from decmesh.text.recovery_check import CheckedSpool
-from protocol.process.interpreter import module_command
-from protocol.process.streams import child_environment
+from decmesh.live.event_feed import TimedEvent
+from decmesh.live.spool_frames import Columns, decoded, motionless_trajectory
+from decmesh.live.spool_tail import Answers, SpoolPart
+from decmesh.metrics.injected.link_history import LinkHistory
+from decmesh.metrics.network.plugs import PlugTiming
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.recording.receipts import receipt_columns
+from decmesh.recording.trajectory import Trajectory, frame_columns, frame_sources
+from decmesh.text.fault_rows import Recovery, recoveries_of
+from plant_server.body.stance import STANCE_COLUMNS
+from protocol.robot.body_changes import Refit
+from protocol.robot.events import (
+    Admission,
+    AnyDeparture,
+    BoardFault,
+    Command,
+    Event,
+    LinkCommand,
+    Plug,
+    Unplug,
+    is_initial_admission,
+)
+from protocol.robot.modules import Attach, ModuleRejection
+from protocol.robot.scenario import Scenario
+from protocol.wire.frames import NO_FRAME
 
-EXPECTED_WITHIN_S = 10.0
-"""Simulated time. A recovery that takes longer may never come, so the analyses become rarer."""
+FRAMES_KEPT = 1_000_000
+"""Bounds the memory and the cost of a recovery that never comes: 333 s with three boards."""
+MARGIN_PERIODS = 3
+"""No tick that is further from an election affects it, even with own timers."""
+_Relevant = Command | Refit | Admission | AnyDeparture | BoardFault | ModuleRejection
 
 
 class LiveRecoveries:
-    """Finds each recovery once. Without a local spool, it finds none."""
+    """Finds each recovery once. `expect` must get the events of a tick no later than `add`."""
 
-    def __init__(self, spool: Path | None, tick_s: float) -> None:
-        self._spool, self._tick_s, self._lock = spool, tick_s, Lock()
-        self._analysis = PacedAnalysis(self._analyse)
+    def __init__(self, scenario: Scenario) -> None:
+        election = scenario.election
+        self.awaited: set[int] = set()
+        """The ticks of the repairs whose recovery is not known yet."""
+        self._scenario, self._links = scenario, LinkHistory(scenario)
+        self._events: list[TimedEvent] = []
+        margin_ticks = MARGIN_PERIODS * election.period_ticks + election.rounds
+        self._window = _Window(scenario, margin_ticks)
+        self._settling_ticks = _settling_ticks(scenario, margin_ticks)
         self._known: set[Recovery] = set()
-        self._new: list[Recovery] = []
-        self._repair_tick = self._repair_bytes = 0
-        """The last possible repair, and the size of the spool at that time."""
-        self._due_bytes = inf
-        """The next analysis is due once the spool is larger."""
+        """The recoveries in the window that have been returned."""
 
-    def expect(self, tick: int) -> None:
-        """Look for a recovery after a tick."""
-        with self._lock:
-            self._repair_tick, self._repair_bytes = tick, self._size_bytes()
-            # Not the present size, because the spool may have the recovery already and then pause.
-            self._due_bytes = 0
+    def expect(self, events: Iterable[TimedEvent]) -> None:
+        """Await a recovery after each repair among the next events."""
+        self.awaited.update(max(tick, 0) for tick, event in events if self._repairs(tick, event))
 
-    def check(self) -> None:
-        """Start an analysis if one is due."""
-        with self._lock:
-            if self._size_bytes() > self._due_bytes:
-                self._analysis.start_if_idle()
+    def add(self, parts: Sequence[SpoolPart]) -> list[Recovery]:
+        """Add the next ticks, and return the recoveries that they decide."""
+        for part in parts:
+            self._events += [entry for entry in part.events if isinstance(entry[1], _Relevant)]
+            self._window.add(part.answers[max(-part.first_tick, 0) :])
+        is_due = any(tick < self._window.end_tick for tick in self.awaited)
+        found = self._decided() if is_due else []
+        self._window.drop_before(min(self.awaited | {self._window.end_tick}))
+        return found
 
-    def take(self) -> list[Recovery]:
-        """Return the recoveries that have been found since the last call."""
-        with self._lock:
-            new, self._new = self._new, []
-            return new
+    def _repairs(self, tick: int, event: Event) -> bool:
+        if isinstance(event, LinkCommand):
+            heals = len(self._links.heals)
+            self._links.apply(tick, event)
+            return len(self._links.heals) > heals and self._scenario.election.enabled
+        if isinstance(event, Admission):
+            return not is_initial_admission(tick, event)
+        return isinstance(event, Plug | Attach)
 
-    def _size_bytes(self) -> int:
-        with suppress(OSError):
-            return self._spool.stat().st_size if self._spool else 0
+    def _decided(self) -> list[Recovery]:
+        """Evaluate the window, and stop awaiting the repairs that it decides."""
+        first_tick = min(self.awaited)
+        run = self._window.trajectory(self._events)
+        metrics = RunMetrics(run)
+        plugs = [plug for plug in metrics.plugs if plug.tick >= first_tick]
+        heals = [heal for heal in metrics.heals if heal.tick >= first_tick]
+        settled_tick = run.end_tick - self._settling_ticks
+        gone = [plug for plug in plugs if _is_gone(run, plug, settled_tick)]
+        found = recoveries_of(run, gone, []) if gone else []
+        others = recoveries_of(run, [plug for plug in plugs if plug not in gone], heals)
+        found += [each for each in others if each.is_complete and each.tick < settled_tick]
+        undecided = [each for each in others if each not in found]
+        limit_ticks = FRAMES_KEPT // len(run.joints)
+        overdue = [
+            each
+            for each in undecided
+            if not each.is_complete and each.tick + limit_ticks < run.end_tick
+        ]
+        within = f" within {limit_ticks * run.tick_s:.3g} s"
+        found += [each._replace(text=each.text + within) for each in overdue]
+        self.awaited = {each.repair_tick for each in undecided if each not in overdue} | {
+            tick for tick in self.awaited if tick >= run.end_tick
+        }
+        new, self._known = [each for each in found if each not in self._known], {*found}
+        return sorted(new)
+
+
+def _settling_ticks(scenario: Scenario, margin_ticks: int) -> int:
+    """Return the ticks after a decision in which a late board can still change it."""
+    election = scenario.election
+    if not election.enabled:
         return 0
-
-    def _analyse(self) -> None:
-        size_bytes = self._size_bytes()
-        end_tick, found = _checked(self._spool)
-        complete = [recovery for recovery in found if recovery.is_complete]
-        with self._lock:
-            self._new += [recovery for recovery in complete if recovery not in self._known]
-            self._known.update(complete)
-            waited_s = (end_tick - self._repair_tick) * self._tick_s
-            if waited_s > 0.0 and complete == found:
-                self._due_bytes = inf
-            elif waited_s > EXPECTED_WITHIN_S:
-                self._due_bytes = size_bytes + (size_bytes - self._repair_bytes)
-            else:
-                self._due_bytes = size_bytes
+    if election.has_own_timers:
+        return margin_ticks
+    is_punctual = not any(
+        board.clock.overrun_ticks or board.clock.skew_ppm for board in scenario.boards
+    )
+    return 0 if scenario.realtime is None and is_punctual else election.period_ticks
 
 
-def _checked(spool: Path | None) -> CheckedSpool:
-    """Analyse a spool. One that cannot be read has no ticks; the timeline reports the reason."""
-    command = module_command("decmesh.text.recovery_check", str(spool))
-    check = subprocess.run(command, capture_output=True, env=child_environment(), check=False)
-    if check.returncode != 0:
-        return CheckedSpool(0, [])
-    return msgspec.json.decode(check.stdout, type=CheckedSpool)
+def _is_gone(run: Trajectory, plug: PlugTiming, end_tick: int) -> bool:
+    """Return whether the board of a plug was rejected, or has left again before a tick."""
+    board, is_admitted = run.joints.index(plug.joint), False
+    for tick, event in run.events:
+        if not plug.tick <= tick < end_tick or getattr(event, "board", None) != board:
+            continue
+        if isinstance(event, Admission):
+            is_admitted = True
+        elif isinstance(event, AnyDeparture):
+            # In realtime, the previous board can depart after the plug.
+            if is_admitted or (tick > plug.tick and event.why != "unplugged"):
+                return True
+        elif isinstance(event, Plug | Unplug) and tick > plug.tick and not is_admitted:
+            return True
+    return plug.rejected is not None
+
+
+class _Window:
+    """The frames of the newest ticks since the release. Each is decoded at most once."""
+
+    def __init__(self, scenario: Scenario, margin_ticks: int) -> None:
+        self.end_tick = 0
+        self._scenario, self._margin_ticks = scenario, margin_ticks
+        self._columns: Columns = {}
+        self._answers = deque[Answers]()
+        """The ticks after those of `_columns`."""
+        self._previous = [NO_FRAME] * len(scenario.boards)
+        """The last frames that have been decoded."""
+
+    @property
+    def _decoded_ticks(self) -> int:
+        return len(self._columns.get("state", ()))
+
+    @property
+    def _start_tick(self) -> int:
+        return self.end_tick - len(self._answers) - self._decoded_ticks
+
+    def add(self, answers: Sequence[Answers]) -> None:
+        self._answers += answers
+        self.end_tick += len(answers)
+
+    def drop_before(self, tick: int) -> None:
+        """Keep only the ticks from the margin before a tick."""
+        count = max(tick - self._margin_ticks - self._start_tick, 0)
+        for _ in range(count - self._decoded_ticks):
+            self._answers.popleft()
+        self._columns = {name: column[count:] for name, column in self._columns.items()}
+
+    def trajectory(self, events: Iterable[TimedEvent]) -> Trajectory:
+        if self._answers:
+            self._decode()
+        run = motionless_trajectory(self._scenario, events, self._start_tick, self._columns)
+        if self._scenario.has_two_legs:
+            return replace(run, stance=np.broadcast_to(0.0, (run.ticks + 1, STANCE_COLUMNS)))
+        return run
+
+    def _decode(self) -> None:
+        size = len(self._scenario.boards)
+        frames = [decoded(answers, range(size)) for answers in self._answers]
+        columns = frame_columns(frames, frame_sources(self._scenario), size)
+        if self._scenario.realtime is not None:
+            columns |= receipt_columns(frames, self._previous)
+        for name, earlier in self._columns.items():
+            columns[name] = np.concatenate([earlier, columns[name]])
+        self._columns, self._previous = columns, frames[-1]
+        self._answers.clear()

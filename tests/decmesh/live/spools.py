@@ -24,8 +24,11 @@ ELECTIONS = [
 ]
 
 
-def random_faults(seed, duration_s=0.4):
-    """Return the spool of a run with one to three faults. The seed also selects the election."""
+def random_faults(seed, duration_s=0.4, calm_s=0.0):
+    """Return the spool of a run with one to three faults. The seed also selects the election.
+
+    The run continues for `calm_s` after `duration_s`.
+    """
     rng = Random(seed)
     faults = [
         f'do="unplug", joint="{rng.choice(JOINTS)}"',
@@ -40,13 +43,17 @@ def random_faults(seed, duration_s=0.4):
     )
     return native_spool(
         "paper",
-        f"run.duration_s={duration_s}",
+        f"run.duration_s={duration_s + calm_s}",
         f"run.seed={seed}",
         f"election.period_s={rng.choice([0.03, 0.05])}",
         "unattended.how=braked",
         *ELECTIONS[seed % len(ELECTIONS)],
         f"event=[{', '.join(events)}]",
     )
+
+
+def events_of(source):
+    return [(record.tick, event) for record in source.ticks for event in record.events]
 
 
 def get(routes, name, **numbers):

@@ -16,7 +16,7 @@ from plant_server.process.event_log import EventLog
 from plant_server.spool.spool import SpoolWriter
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import Push
-from tests.decmesh.live.spools import get, growing_timeline, random_faults
+from tests.decmesh.live.spools import events_of, get, growing_timeline, random_faults
 from tests.decmesh.recordings import read_back
 from tests.decmesh.spools import native_spool
 from tests.work import lines_run
@@ -31,10 +31,6 @@ def traced(samples):
     """Return a run with a sample every 10 ms, of which every 25th is an outage."""
     rows = [[i / 100, i % 3, 1 if i % 25 == 7 else 0.01 * (i % 2)] for i in range(samples)]
     return native_spool("paper", f"run.duration_s={samples / 100}", f"link.trace={rows}", FAULTS)
-
-
-def events_of(source):
-    return [(record.tick, event) for record in source.ticks for event in record.events]
 
 
 @pytest.mark.parametrize(("first_delay_ms", "first_tick"), [(2, 0), (0, 10)])
@@ -145,16 +141,21 @@ def test_the_steps_of_a_trace_are_not_listed_as_events(tmp_path):
     with SpoolWriter(tmp_path / "run.spool", source.scenario):
         pass
     events = LiveEvents(EventFormatter.from_scenario(source.scenario), tmp_path / "run.spool")
-    events.add(events_of(source), missed=0)
-    assert {view.tick for view in events.after(0)} == {105, 145, 205, 235}
+    events.follow_spool(0)
+    events.add(recorded := events_of(source), len(recorded))
+    assert {view.tick for view in events.after(0)["events"] if view.tick} == {105, 145, 205, 235}
 
 
 def test_a_late_page_gets_only_the_newest_events(monkeypatch):
     monkeypatch.setattr(event_views, "EVENTS_KEPT", 3)
     events = LiveEvents(EventFormatter(["ankle"], ["shank"], 0.001), None)
-    events.add([(tick, Push(0, 1.0, 1)) for tick in range(10)], missed=5)
+    events.add([(tick, Push(0, 1.0, 1)) for tick in range(10)], recorded=15)
     assert events.count == 11
-    assert [[view.tick for view in events.after(n)] for n in (0, 10, 11)] == [[7, 8, 9], [9], []]
+    assert [[view.tick for view in events.after(n)["events"]] for n in (0, 10, 11)] == [
+        [7, 8, 9],
+        [9],
+        [],
+    ]
 
 
 @pytest.mark.quick_cases(0)
@@ -165,8 +166,8 @@ def test_the_list_of_events_has_the_lines_of_the_log(seed):
     log, live = EventLog(formatter, printed.append, verbose=False), LiveEvents(formatter, None)
     for second, record in enumerate(source.ticks):  # So slowly that no line is omitted.
         log.show(record.tick, record.events, float(second))
-    live.add(events_of(source), missed=0)
-    for views in (live.after(0), RecordedRun("", read_back(source)).events()):
+    live.add(recorded := events_of(source), len(recorded))
+    for views in (live.after(0)["events"], RecordedRun("", read_back(source)).events()):
         briefs = [view.brief for view in views if view.brief]
         assert len(briefs) == len(printed) > 0
         assert all(map(str.endswith, printed, briefs))

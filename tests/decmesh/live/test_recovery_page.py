@@ -12,8 +12,15 @@ pytestmark = [pytest.mark.slow, NEEDS_BROWSER]
 UNPLUG = '{at_s=0.1, do="unplug", joint="hip"}, {at_s=0.18, do="plug", joint="hip"}'
 CUT = '{at_s=0.35, do="cut", link="ankle-knee", duration_s=0.1}'
 FAULTS = "--set=unattended.how=braked", f"--set=event=[{UNPLUG}, {CUT}]"
-RETURN = "0.202 s", "hip: all agree 22 ms after its return"
-REPAIR = "0.502 s", "ankle-knee: all agree 52 ms after the repair"
+PARTS = "(wait for an election {} ms, agreeing election 2 ms)"
+RETURN = (
+    "0.202 s",
+    f"hip: all agree 22 ms after its return {PARTS.format(20)}",
+)
+REPAIR = (
+    "0.502 s",
+    f"ankle-knee: all agree 52 ms after the repair {PARTS.format(50)}",
+)
 
 
 def entries(page, kind="recovery"):
@@ -30,7 +37,7 @@ def test_playback_has_the_recoveries_of_the_terminal(browser, tmp_path):
     with served_page(browser, recorded_source([tmp_path / "run"])) as page:
         assert entries(page) == [RETURN, REPAIR]
         assert page.visible(".events .recovery")
-    in_terminal = re.findall(r"all agree \d+ ms after \w+ \w+", printed)
+    in_terminal = re.findall(r"all agree \d+ ms after \w+ \w+ \(.*?\)", " ".join(printed.split()))
     assert in_terminal == [text.partition(": ")[2] for _, text in (RETURN, REPAIR)]
 
 
@@ -48,8 +55,12 @@ def test_a_running_robot_lists_each_recovery_once_it_is_known(browser, tmp_path)
         page.wait_for(".events .recovery")
         assert entries(page) == [RETURN]
         assert "no correct election" not in page.texts(".events")[0], "it can still follow"
+        page.wait_for(".events .awaited", "0.450 s")
+        assert entries(page, "awaited") == [("0.450 s", "measuring the recovery…")]
+        assert page.visible(".events .awaited")
         page.step(100)  # Only the spool grows; there is no further event.
         page.wait_for(".events .recovery", "ankle-knee")
         assert entries(page) == [REPAIR, RETURN]
+        assert page.count(".events .awaited") == 0
         ticks = page.each(".events li", "Number(e.dataset.tick)")
         assert ticks == sorted(ticks, reverse=True)

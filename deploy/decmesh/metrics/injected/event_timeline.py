@@ -120,6 +120,12 @@ def _in_range(trajectory: Trajectory, tick: int) -> bool:
     return trajectory.start_tick <= max(tick, 0) <= trajectory.end_tick
 
 
+def initial_conditions(scenario: Scenario) -> list[str]:
+    """Describe the link faults that no event starts, and how the links are simulated."""
+    faults = EventFormatter.from_scenario(scenario).initial_faults()
+    return [*faults, *link_notes(scenario), *trace_advice(scenario)]
+
+
 def event_entries(trajectory: Trajectory) -> list[EventEntry]:
     """Describe every event except the admissions before tick 0 and the steps of traces.
 
@@ -128,9 +134,7 @@ def event_entries(trajectory: Trajectory) -> list[EventEntry]:
     """
     formatter = EventFormatter.from_scenario(trajectory.scenario)
     traces = fault_history(trajectory).links.traces
-    texts = *formatter.initial_faults(), *link_notes(trajectory.scenario)
-    texts += tuple(trace_advice(trajectory.scenario))
-    entries = [EventEntry(0, text) for text in texts]
+    entries = [EventEntry(0, text) for text in initial_conditions(trajectory.scenario)]
     entries += [
         EventEntry(tick, formatter.event(event), isinstance(event, ProblemEvent))
         for tick, event in trajectory.events
