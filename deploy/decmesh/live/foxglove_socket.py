@@ -83,12 +83,15 @@ class Viewer:
         self.subscriptions: dict[str, int] = {}
         """The subscription IDs by topic."""
         self._backlog: deque[bytes] = deque(maxlen=BACKLOG_MAX)
-        self._has_backlog = asyncio.Event()
+        self._has_backlog, self.is_served = asyncio.Event(), asyncio.Event()
+        """`is_served` is set while nothing waits to be sent."""
+        self.is_served.set()
 
     def enqueue(self, message: bytes) -> None:
         """Add a message to the backlog. If that is full, its oldest message is dropped."""
         self._backlog.append(message)
         self._has_backlog.set()
+        self.is_served.clear()
 
     async def send_backlog(self) -> None:
         """Send messages as fast as the client accepts them, until the connection closes."""
@@ -97,6 +100,7 @@ class Viewer:
                 while self._backlog:
                     await self.connection.send(self._backlog.popleft())
                 self._has_backlog.clear()
+                self.is_served.set()
 
     async def receive_requests(self) -> None:
         """Apply the client's requests, and answer invalid ones with an error status."""
@@ -162,6 +166,10 @@ class FoxgloveSocket:
         """Whether any viewer subscribes to a channel."""
         return any(viewer.subscriptions for viewer in self._viewers)
 
+    def is_subscribed(self, topic: str) -> bool:
+        """Return whether any viewer subscribes to `topic`."""
+        return any(topic in viewer.subscriptions for viewer in self._viewers)
+
     def publish(self, topic: str, message: object, time_ns: int) -> None:
         """Send a message as JSON to the subscribers of `topic`."""
         payload = msgspec.json.encode(message)
@@ -197,6 +205,9 @@ class FoxgloveSocket:
             logger=LOGGER,
         )
         await self._stopping.wait()
+        with suppress(TimeoutError):  # The last messages tell why the run has ended.
+            served = (viewer.is_served.wait() for viewer in self._viewers)
+            await asyncio.wait_for(asyncio.gather(*served), CLOSE_TIMEOUT_S)
         server.close()
         with suppress(TimeoutError):
             await asyncio.wait_for(server.wait_closed(), CLOSE_TIMEOUT_S)

@@ -9,6 +9,7 @@ import msgpack
 
 from plant_server.spool.chunks import MAGIC, read_chunks
 from plant_server.spool.spool import (
+    OUTCOME,
     REPORT,
     SCENARIO,
     TICK,
@@ -33,6 +34,8 @@ class SpoolPart(NamedTuple):
     answers: list[Answers]
     events: list[tuple[int, Event]]
     reports: list[tuple[int, bytes]]
+    end: tuple[int, str] | None = None
+    """The tick and the termination reason, in the chunk with the outcome."""
 
 
 class SpoolTail:
@@ -79,13 +82,15 @@ class SpoolTail:
         if (chunk := next(read_chunks(self._file), None)) is None:
             return None
         ticks: list[Any] = []
-        reports = []
+        reports, end = [], None
         try:
             for record in chunk_records(chunk):
                 if record[0] == TICK:
                     ticks.append(record)
                 elif record[0] == REPORT:
                     reports.append((record[1], record[2]))
+                elif record[0] == OUTCOME:
+                    end = record[1], record[4]
                 elif record[0] == SCENARIO:
                     check_version("wire version", record[-1], VERSION)
                     self.scenario = recorded_scenario(record[1])
@@ -96,4 +101,5 @@ class SpoolTail:
             [record[5] for record in ticks],
             [(record[1], event_of(values)) for record in ticks for values in record[6]],
             reports,
+            end,
         )

@@ -1,16 +1,13 @@
-"""The messages for robotics viewers, built tick by tick with `viewers`."""
+"""The poses and scenes for robotics viewers, built tick by tick with `viewers`."""
 
 from collections.abc import Iterator, Sequence
-from typing import Any
 
 from decmesh.recording.mcap import topics, viewer_biped, viewers
-from decmesh.recording.mcap.channels import EpochMessage, SupportMessage
+from decmesh.recording.mcap.channels import SupportMessage
 from decmesh.recording.mcap.log_time import log_time_ns
 from decmesh.recording.mcap.viewers import Body
-from plant_server.session.record import COMPLETE, Outcome, TickRecord
+from plant_server.session.record import TickRecord
 from protocol.robot.body_changes import Refit
-from protocol.robot.event_text import EventFormatter, ProblemEvent, describe_election
-from protocol.robot.events import Admission, Event
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import TorqueFrame
 
@@ -29,17 +26,11 @@ class ViewerPublisher:
         )
         self._geometry = scenario.geometry
         self._lengths_m = [board.link.length_m for board in scenario.boards]
-        self._formatter = EventFormatter.from_scenario(scenario)
         self._last_scene: object = None
         """The board colours, enabling variables and segment lengths of the last scene."""
 
-    def begin(self, tick: int) -> TopicMessages:
-        """Yield a warning for each link fault that is present from the start."""
-        for text in self._formatter.initial_faults():
-            yield self._log(tick, viewers.WARNING, text)
-
     def is_due(self, record: TickRecord) -> bool:
-        """Return whether a tick has messages."""
+        """Return whether a tick has messages, or may change the body."""
         return bool(record.events) or not record.tick % self._every_ticks
 
     def tick(
@@ -48,12 +39,13 @@ class ViewerPublisher:
         answers: Sequence[TorqueFrame],
         support: SupportMessage | None,
     ) -> TopicMessages:
-        """Yield the events of a tick and, at 100 Hz, the pose of the body at its start.
+        """Yield the pose of the body at the start of a tick, at 100 Hz.
 
         `answers` are the decoded torque frames of the tick.
         """
         for event in record.events:
-            yield from self._event(record.tick, event)
+            if isinstance(event, Refit):
+                self._lengths_m[event.link] = event.length_m
         if record.tick % self._every_ticks:
             return
         stance = viewers.Stance(
@@ -76,32 +68,10 @@ class ViewerPublisher:
             yield topics.TRANSFORMS, self._transforms(stance, record)
             yield topics.JOINT_STATES, viewers.joint_states(self._body, stance)
 
-    def election(self, election: EpochMessage) -> TopicMessages:
-        """Yield a warning if an election did not enable exactly one board."""
-        elected = [joint for joint, enabled in election.y.items() if enabled]
-        if len(elected) != 1:
-            text = describe_election(election.epoch, elected)
-            yield self._log(election.tick, viewers.WARNING, text)
-
-    def end(self, outcome: Outcome) -> TopicMessages:
-        """Yield an error with the termination reason if the run ended early."""
-        if outcome.ending != COMPLETE:
-            yield self._log(outcome.tick, viewers.ERROR, f"the run ended: {outcome.ending}")
-
     def _transforms(self, stance: viewers.Stance, record: TickRecord) -> Body:
         if self._geometry is None or record.stance is None:
             return viewers.transforms(self._body, stance)
         return viewer_biped.transforms(self._geometry, self._body, stance, record.stance.trunk)
-
-    def _event(self, tick: int, event: Event) -> TopicMessages:
-        if isinstance(event, Refit):
-            self._lengths_m[event.link] = event.length_m
-        if tick >= 0 or not isinstance(event, Admission):
-            level = viewers.WARNING if isinstance(event, ProblemEvent) else viewers.INFORMATION
-            yield self._log(tick, level, self._formatter.event(event))
-
-    def _log(self, tick: int, level: int, text: str) -> tuple[str, Any]:
-        return topics.LOG, viewers.log(log_time_ns(tick, self._tick_s), level, text)
 
 
 def _base(record: TickRecord, support: SupportMessage | None) -> tuple[float, ...]:
