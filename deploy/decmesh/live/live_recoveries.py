@@ -4,9 +4,10 @@ That code evaluates a window of ticks, from just before the oldest repair whose 
 to the newest tick of the spool. No frame is decoded while no recovery is awaited.
 """
 
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from itertools import count
 
 import numpy as np
 
@@ -21,17 +22,22 @@ from decmesh.recording.trajectory import Trajectory, frame_columns, frame_source
 from decmesh.text.fault_rows import Recovery, recoveries_of
 from plant_server.body.stance import STANCE_COLUMNS
 from protocol.robot.body_changes import Refit
+from protocol.robot.event_text import Pair
 from protocol.robot.events import (
+    PERFECT,
     Admission,
     AnyDeparture,
     BoardFault,
     Command,
     Event,
+    LinkChange,
     LinkCommand,
     Plug,
     Unplug,
     is_initial_admission,
+    parameters_after,
 )
+from protocol.robot.link_traces import LinkTraces
 from protocol.robot.modules import Attach, ModuleRejection
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import NO_FRAME
@@ -51,7 +57,7 @@ class LiveRecoveries:
         self.awaited: set[int] = set()
         """The ticks of the repairs whose recovery is not known yet."""
         self._scenario, self._links = scenario, LinkHistory(scenario)
-        self._events: list[TimedEvent] = []
+        self._history = _History(self._links.traces)
         margin_ticks = MARGIN_PERIODS * election.period_ticks + election.rounds
         self._window = _Window(scenario, margin_ticks)
         self._settling_ticks = _settling_ticks(scenario, margin_ticks)
@@ -65,7 +71,7 @@ class LiveRecoveries:
     def add(self, parts: Sequence[SpoolPart]) -> list[Recovery]:
         """Add the next ticks, and return the recoveries that they decide."""
         for part in parts:
-            self._events += [entry for entry in part.events if isinstance(entry[1], _Relevant)]
+            self._history.add(part.events)
             self._window.add(part.answers[max(-part.first_tick, 0) :])
         is_due = any(tick < self._window.end_tick for tick in self.awaited)
         found = self._decided() if is_due else []
@@ -84,7 +90,7 @@ class LiveRecoveries:
     def _decided(self) -> list[Recovery]:
         """Evaluate the window, and stop awaiting the repairs that it decides."""
         first_tick = min(self.awaited)
-        run = self._window.trajectory(self._events)
+        run = self._window.trajectory(self._history.events.values())
         metrics = RunMetrics(run)
         plugs = [plug for plug in metrics.plugs if plug.tick >= first_tick]
         heals = [heal for heal in metrics.heals if heal.tick >= first_tick]
@@ -139,6 +145,39 @@ def _is_gone(run: Trajectory, plug: PlugTiming, end_tick: int) -> bool:
     return plug.rejected is not None
 
 
+class _History:
+    """The events that a recovery can depend on. Each evaluation replays them.
+
+    A trace has far too many steps for that. While its links have only the values of its samples,
+    and no command intervenes, only the first and the newest step can start or end a fault.
+    """
+
+    def __init__(self, traces: LinkTraces) -> None:
+        self.events: dict[int, TimedEvent] = {}
+        """By a serial number."""
+        self._traces, self._numbers = traces, count()
+        self._plain_steps = defaultdict[tuple[Pair, ...], list[int]](list)
+        """For the links of each trace, the numbers of those two steps."""
+
+    def add(self, events: Iterable[TimedEvent]) -> None:
+        for tick, event in events:
+            if isinstance(event, _Relevant):
+                self.events[number := next(self._numbers)] = tick, event
+                if isinstance(event, LinkChange) and self._is_plain_step(tick, event):
+                    steps = self._plain_steps[event.pairs]
+                    if len(steps) > 1:
+                        del self.events[steps.pop()]
+                    steps.append(number)
+                elif isinstance(event, LinkCommand):
+                    self._plain_steps.clear()
+
+    def _is_plain_step(self, tick: int, change: LinkChange) -> bool:
+        traces = self._traces
+        return traces.is_step(tick, change) and traces.is_measured(
+            parameters_after(change, PERFECT)
+        )
+
+
 class _Window:
     """The frames of the newest ticks since the release. Each is decoded at most once."""
 
@@ -165,10 +204,10 @@ class _Window:
 
     def drop_before(self, tick: int) -> None:
         """Keep only the ticks from the margin before a tick."""
-        count = max(tick - self._margin_ticks - self._start_tick, 0)
-        for _ in range(count - self._decoded_ticks):
+        dropped = max(tick - self._margin_ticks - self._start_tick, 0)
+        for _ in range(dropped - self._decoded_ticks):
             self._answers.popleft()
-        self._columns = {name: column[count:] for name, column in self._columns.items()}
+        self._columns = {name: column[dropped:] for name, column in self._columns.items()}
 
     def trajectory(self, events: Iterable[TimedEvent]) -> Trajectory:
         if self._answers:

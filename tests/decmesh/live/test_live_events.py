@@ -106,6 +106,23 @@ def test_the_return_of_a_board_equals_that_of_the_result(
     assert check_recoveries(source, tmp_path, monkeypatch)["awaited_tick"] is None
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("loss", [0.01, 0.3, 1])
+def test_the_steps_of_a_trace_neither_change_a_recovery_nor_add_to_its_cost(
+    loss, tmp_path, monkeypatch
+):
+    rows = [[i / 100, i % 2, 1 if i % 25 == 7 else 0.01 * (i % 3)] for i in range(300)]
+    lossy = f'{{at_s=0.505, do="faults", link="knee-hip", loss={loss}, duration_s=0.1}}'
+    faults = f'event=[{lossy}, {{at_s=2.305, do="cut", link="ankle-knee", duration_s=0.1}}]'
+    source = native_spool("paper", "run.duration_s=3", f"link.trace={rows}", faults)
+    replayed, metrics = [], live_recoveries.RunMetrics
+    monkeypatch.setattr(
+        live_recoveries, "RunMetrics", lambda run: replayed.append(run.events) or metrics(run)
+    )
+    check_recoveries(source, tmp_path, monkeypatch)
+    assert len(replayed[-1]) < 50
+
+
 def test_a_board_that_leaves_again_is_no_longer_awaited(tmp_path, monkeypatch):
     first = '{at_s=0.01, do="unplug", joint="hip", duration_s=0.01}'
     outages = f'event=[{first}, {{at_s=0.04, do="unplug", joint="hip"}}]'
