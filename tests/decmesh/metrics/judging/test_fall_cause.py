@@ -7,7 +7,10 @@ import pytest
 from decmesh.live.finished_runs import outcome_view
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.fault_log import faults_in_range
-from decmesh.metrics.judging.fall_cause import fall_cause
+from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
+from decmesh.metrics.judging.verdicts import fall_verdicts
+from decmesh.metrics.posture.collapse import Collapse
+from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.reading import read_recording
 from decmesh.report.opening import opening
 from decmesh.report.runs import analyse_recording
@@ -77,3 +80,31 @@ def test_a_time_range_keeps_the_start_of_an_earlier_fault():
 )
 def test_detaching_a_module_is_not_a_fault(why, expected):
     assert descriptions(with_events((1000, Departure(3, why)), scenario="add-module")) == expected
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("how", ["limp", "passive"])
+@pytest.mark.parametrize("at_s", [0.1, 4.0], ids=["moving", "standing"])
+@pytest.mark.parametrize("joint", ["knee", "hip"], ids=["fall", "collapse"])
+def test_each_kind_of_fall_names_the_joint_without_a_board(joint, at_s, how):
+    unplug = f'event=[{{at_s={at_s}, do="unplug", joint="{joint}"}}]'
+    (fall, *_) = fall_verdicts(RunMetrics(run("paper", unplug, f"unattended.how={how}")))
+    assert f"{joint} had had no board since {at_s:.2f} s and was {how}" in fall.message
+    assert "preceded by" not in fall.message
+
+
+def test_a_collapse_after_the_return_of_a_board_names_only_the_outage():
+    outage = with_events((2000, Departure(2, "unplugged")), (2500, Admission(2, 2)))
+    during, after = (
+        collapse_cause(outage, Collapse("hip", "trunk", tick, "hanging", 90.0))
+        for tick in (2499, 2500)
+    )
+    assert during.endswith("; hip had had no board since 2.00 s and was limp")
+    assert after.endswith("reference; preceded by hip unplugged (2 s to 2.5 s)")
+
+
+@pytest.mark.slow
+def test_a_fall_in_the_follow_up_names_the_joint_without_a_board(tmp_path):
+    unplug = '--set=event=[{at_s=1, do="unplug", joint="hip"}]'
+    result = decmesh("test", "paper", "--set=run.duration_s=1.2", unplug, cwd=tmp_path)
+    assert "when the run ended, hip had had no board since 1.00 s and was limp" in result.stdout
