@@ -173,10 +173,10 @@ class Opening:
     reason: str = ""
     """The main reason for the verdict."""
     requirements: Sequence[RequirementResult] = ()
-    faults: str = ""
-    """The faults and disturbances of the run; empty if it had none."""
-    plugs: str = ""
-    """The boards and modules that were plugged in; empty if none was."""
+    faults: Sequence[tuple[str, str]] = ()
+    """The time and the text, with the effects, of the main faults, disturbances and plugs."""
+    further_faults: int = 0
+    """The number of those that only the section on faults lists."""
     degraded: str = ""
     """In fail-operational mode, the boards' times in the degraded states."""
     notes: Sequence[str] = ()

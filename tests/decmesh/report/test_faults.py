@@ -33,7 +33,8 @@ def labels(axes):
 def test_the_header_names_the_faults_and_no_table_precedes_the_elections():
     page, _ = compose([analyse_recording(recording(run(*LOSSY_CUT)), "cut")])
     header = page.html().partition("</header>")[0]
-    assert "all links: loss 20 % (from the start), ankle-knee cut (0.4 s to 0.6 s)" in header
+    assert "<dt>throughout</dt><dd>all links: loss 20 %</dd>" in header
+    assert "<dt>0.4 to 0.6 s</dt><dd>ankle-knee cut; all agree " in header
     motion, elections = page.sections[:2]
     assert elections.anchor == "elections"
     assert not any(isinstance(block, PageTable) for block in motion.blocks)

@@ -113,7 +113,7 @@ def test_the_report_marks_lower_bounds_and_states_the_elections_covered():
     ]
     rows = {row[0]: list(row[1:]) for table in tables for row in table.rows}
     assert rows["time to leader, simulated (ms)"] == ["≥300", "≥800", "≥800", "10", "8"]
-    assert rows["time to agreement, simulated (ms)"] == ["inf", "inf", "inf", "2 of 10"]
+    assert rows["time to agreement, simulated (ms)"] == ["never", "never", "never", "2 of 10"]
     assert "2 of 10 elections" in rows["time to agreement (simulated)"][0]
     assert "lower bound" in rows["time to leader (simulated)"][0]
 

@@ -10,6 +10,8 @@ from decmesh.text.fault_rows import SHOWN_MAX
 from decmesh.text.overview import overview
 from tests.decmesh import recordings
 
+WAITED = "wait for an election 50 ms, agreeing election 2 ms"
+
 
 def lines(name, *settings, width=200, verbose=False):
     run = recordings.run(name, *settings)
@@ -68,7 +70,7 @@ def test_the_tour_shows_its_failed_elections_its_leaders_and_each_fault_once():
         "2 caused by knee-hip: loss 30 % (0.5 s to 1.45 s)",
         "3 caused by ankle-knee cut (1.85 s to 2.15 s)",
         "Consensus 35 of 40 elections succeeded (max-consensus, every 100 ms)",
-        "Rounds at most 2 to agreement (35 of 40 elections)",
+        "Rounds median 2 to agreement (35 of 40 elections)",
         "Latency median 2 ms to agreement (simulated); 5 of 40 never agreed",
         "Leaders exactly one for 86.1 % of the time",
         "several leaders for 300 ms at 1.902 s, caused by ankle-knee cut",
@@ -76,9 +78,12 @@ def test_the_tour_shows_its_failed_elections_its_leaders_and_each_fault_once():
         "no leader for 52 ms at 2.65 s, caused by hip unplugged",
         "Faults 0.5 to 1.45 s knee-hip: loss 30 %",
         "all agree 52 ms after the repair",
+        WAITED,
         "1.85 to 2.15 s ankle-knee cut; all agree 52 ms after the repair",
+        WAITED,
         "2.65 to 3.15 s hip, the leader, unplugged; next leader in 52 ms",
         "all agree 52 ms after its return",
+        WAITED,
     ]
 
 
@@ -131,8 +136,8 @@ def test_only_a_link_fault_gets_the_recovery_of_a_heal_in_the_same_tick():
         f'{during}, do="motor", joint="knee", fault="jammed"',
         f'{during}, do="push", segment="trunk", force_n=5',
     )
-    assert printed[-4].startswith("Faults 0.15 to 0.25 s knee-hip cut")
-    assert printed[-3] == "all agree 52 ms after the repair"
+    assert printed[-6].startswith("Faults 0.15 to 0.25 s knee-hip cut")
+    assert printed[-5:-2] == ["all agree 52 ms after the repair", *WAITED.split(", ")]
     assert printed[-2] == "0.151 to 0.251 s knee motor: jammed"
     assert printed[-1].startswith("Disturbance 0.152 to 0.252 s push")
 
@@ -160,7 +165,9 @@ def test_a_command_on_a_board_is_one_row(one_way, links):
     printed = after_events(f'at_s=0.15, do="cut", link="knee", duration_s=0.1, one_way={one_way}')
     rows = " ".join(printed).partition("Faults ")[2]
     assert rows.startswith(f"0.15 to 0.251 s {links} knee cut")
-    assert rows.endswith("all agree 51 ms after the repair")
+    assert rows.endswith(
+        "all agree 51 ms after the repair wait for an election 49 ms, agreeing election 2 ms"
+    )
     assert rows.count("knee") == 1
 
 
@@ -176,18 +183,17 @@ def test_a_command_on_a_board_stays_one_fault_after_a_heal_of_one_link():
 def test_a_smaller_loss_is_only_an_improvement():
     smaller = 'at_s=0.5, do="loss", link="knee-hip", loss=0.02'
     printed = after_events(smaller, settings=["link.loss=0.05"])
-    assert printed[-1].startswith("at 0.5 s knee-hip improved")
+    assert printed[-2].startswith("at 0.5 s knee-hip improved")
 
 
 def test_healed_faults_hide_no_permanent_one():
     cuts = '{at_s=0.02, do="cut", link="knee-hip", duration_s=0.01, every_s=0.05, count=20}'
     motor = '{at_s=1.1, do="motor", joint="knee", fault="jammed"}'
     robot = "paper", "run.duration_s=1.2", f"event=[{cuts}, {motor}]"
-    jammed = "knee motor: jammed (from 1.1 s)"
     for verbose in (False, True):
         assert "from 1.1 s knee motor: jammed" in lines(*robot, verbose=verbose)
     recorded = analyse_recording(recordings.recording(recordings.run(*robot)), "run")
-    assert opening(recorded, several=False).faults.startswith(jammed)
+    assert ("from 1.1 s", "knee motor: jammed") in opening(recorded, several=False).faults
 
 
 @pytest.mark.slow

@@ -108,16 +108,6 @@ def plug_lines(plugs: list[dict[str, Any]], run: Trajectory) -> Iterator[str]:
         yield f"{len(plugs) - SHOWN_MAX} more; see summary.json"
 
 
-def plug_list(plugs: list[PlugTiming], tick_s: float, limit: int) -> str:
-    """Name the first `limit` plugs with their times, and count the others."""
-    texts = (
-        f"{_name(plug)}{'' if plug.rejected is None else ' rejected'}"
-        f" at {plug.tick * tick_s:.10g} s"
-        for plug in plugs[:limit]
-    )
-    return ", ".join(texts) + (f" and {len(plugs) - limit:,} more" if len(plugs) > limit else "")
-
-
 def late_plug_warnings(plugs: list[PlugTiming], tick_s: float) -> Iterator[LostEvent]:
     """Yield a warning for each accepted plug whose board never drove."""
     for plug in plugs:

@@ -14,12 +14,12 @@ from decmesh.report.charts.distributions import Group, log_limits
 from decmesh.report.page import Block, Figure, PageTable, Section
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, remarks
-from decmesh.report.sections.plugs import heal_tables
 from decmesh.report.sections.run_table import (
     NO_WALL_TIME,
     NONE,
     NS_PER_MS,
     SPREAD_HEADER,
+    percentile_cell,
     run_table,
     spread_cells,
 )
@@ -48,7 +48,6 @@ def agreement(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     blocks: list[Block] = [
         *_leader_tables(runs),
         *_latency_tables(runs),
-        *heal_tables(runs),
         *pictures.add_per_run(
             "rounds",
             electing,
@@ -102,7 +101,7 @@ def _latency_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
         for key, (label, digits) in QUANTITIES.items():
             covered = f"{latency.elections_covered[key]:,} of {elections.epochs:,}"
             if values := latency.percentiles(key):
-                cells = [format(value, digits) for value in values.values()]
+                cells = [percentile_cell(value, digits) for value in values.values()]
                 pacing = ", with pacing" if latency.wall_paced and key.startswith("wall_") else ""
                 rows.append((run, [label + pacing, *cells, covered]))
             elif not key.startswith("wall_"):
@@ -112,7 +111,7 @@ def _latency_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
             runs,
             "Latency and traffic per election",
             "Time from the start of an election until all boards agreed, and until the last had "
-            "decided. An election without agreement or decision ranks as infinite, and one in "
+            "decided. An election without agreement or decision ranks last, as “never”. One in "
             "which the plant paused or waited for a process has no wall-clock time. Messages are "
             "link frames that carried a vote, or wireless broadcasts.",
             ["quantity", "p50", "p99", "max", "elections"],
@@ -170,13 +169,14 @@ def _rounds_table(runs: Sequence[ReportedRun], electing: Sequence[ReportedRun]) 
             due = max(run.analysis.due_epochs if name == ALL_BOARDS else 0, len(rounds))
             agreed = rounds[rounds != NOT_KNOWN].astype(np.float64)
             ranked = np.append(agreed, np.full(due - len(agreed), np.inf))
-            cells = [f"{n:g}" for n in percentiles(ranked, PERCENTILES)] if due else [NONE] * 4
+            values = percentiles(ranked, PERCENTILES) if due else ()
+            cells = [percentile_cell(value, "g") for value in values] or [NONE] * 4
             rows.append((run, [name, f"{due:,}", *cells, str(due - len(agreed))]))
     return run_table(
         runs,
         "Rounds to agreement",
         "Rounds from the start of an election until a board, or every board, held the agreed "
-        "value. The last column counts the epochs in which it never did, which rank as infinite. "
+        "value. The last column counts the epochs in which it never did, which rank last. "
         "These values are deterministic for a given scenario and seed.",
         ["board", *SPREAD_HEADER, "never"],
         rows,

@@ -1,9 +1,9 @@
-"""The report's tables of hot-plug and recovery times."""
+"""The report's table of the start-up times of plugged boards."""
 
 from collections.abc import Iterator, Sequence
 
 from decmesh.metrics.network.plugs import PlugTiming
-from decmesh.report.page import PageTable, Section
+from decmesh.report.page import Section
 from decmesh.report.runs import ReportedRun
 from decmesh.report.sections.run_table import NONE, run_table
 
@@ -46,25 +46,6 @@ def _cells(plug: PlugTiming, tick_s: float) -> list[str]:
     times_s = plug.first_torque_s, plug.first_election_s, plug.correct_election_s
     times = map(_ms, times_s)
     return [plug.joint, f"{plug.tick * tick_s:.3f}", *times, module]
-
-
-def heal_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
-    """Yield the table of recovery times if a link was healed during a run with elections."""
-    rows = []
-    for run in runs:
-        for heal in run.analysis.heals[:ROWS_MAX] if run.epochs is not None else ():
-            tick_s = run.recording.trajectory.tick_s
-            links = ", ".join(heal.links) or "all"
-            rows.append((run, [links, f"{heal.tick * tick_s:.3f}", _ms(heal.correct_election_s)]))
-    caption = (
-        "Simulated time from each heal until the next election was decided with agreement and "
-        "exactly one winner, which is not a stale leader."
-    )
-    if any(len(run.analysis.heals) > ROWS_MAX for run in runs):
-        caption += f" The table shows the first {ROWS_MAX} of a run; summary.json has all."
-    if rows:
-        header = ["links", "time (s)", "correct election (ms)"]
-        yield run_table(runs, "Recovery after a heal", caption, header, rows)
 
 
 def _ms(time_s: float | None) -> str:

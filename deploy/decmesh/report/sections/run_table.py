@@ -1,8 +1,10 @@
 """Tables with a few rows per run, and the formatting of distributions and missing values."""
 
 from collections.abc import Sequence
+from math import isinf
 
 from decmesh.metrics.network.latency import Distribution, spread
+from decmesh.recording.epochs import NEVER
 from decmesh.report.page import PageTable
 from decmesh.report.runs import ReportedRun
 from decmesh.tabular.columns import (
@@ -49,9 +51,15 @@ def in_ms(values_ns: Floats) -> Floats:
     return blockwise(len(values_ns), lambda block: values_ns[block] / NS_PER_MS)
 
 
+def percentile_cell(value: float, digits: str) -> str:
+    """Format a percentile. An infinite one has the terminal's word."""
+    return NEVER if isinf(value) else format(value, digits)
+
+
 def spread_cells(values: Floats, digits: str) -> list[str]:
     """Format the sample count and percentiles of `values` as cells under `SPREAD_HEADER`."""
     distribution: Distribution | None = spread(values)
     if distribution is None:
         return ["0", *[NONE] * 4]
-    return [f"{distribution.samples:,}", *(format(value, digits) for value in distribution[1:])]
+    cells = (percentile_cell(value, digits) for value in distribution[1:])
+    return [f"{distribution.samples:,}", *cells]

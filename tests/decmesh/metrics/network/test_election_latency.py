@@ -143,7 +143,12 @@ def test_recovery_lasts_until_the_next_correct_decision(tmp_path):
     cut = '{at_s = 0.05, do = "cut", link = "ankle-knee", duration_s = 0.2}'
     run = with_events(tmp_path, cut)
     (heal,) = RunAnalysis(run).summary["heals"]
-    assert heal == {"links": ["ankle-knee"], "tick": 250, "correct_election_s": 0.052}
+    assert heal == {
+        "links": ["ankle-knee"],
+        "tick": 250,
+        "correct_election_s": 0.052,
+        "recovery_parts_ms": {"wait": 50.0, "agreeing_election": 2.0},
+    }
     assert RunAnalysis(run).measure("recovery_ms") == 52.0
 
 
