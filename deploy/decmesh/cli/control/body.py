@@ -8,7 +8,7 @@ import typer
 from decmesh.cli.control.faults import SEGMENT_HELP, RigOption, quantity
 from decmesh.cli.control.sending import send_command
 from decmesh.cli.terminal import JsonOption
-from protocol.robot.body_changes import Load, Swap
+from protocol.robot.body_changes import LOAD_KG_MAX, Load, Swap
 from protocol.robot.events import Command
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ def load(
 
     Example: decmesh load 15kg --on trunk --at 35cm
     """
-    _load(quantity(mass, "mass"), segment, point, rig, as_json=as_json)
+    _load(quantity(mass, "mass", LOAD_KG_MAX), segment, point, rig, as_json=as_json)
 
 
 def unload(
@@ -52,7 +52,7 @@ def unload(
 
     Example: decmesh unload 15kg --on trunk --at 35cm
     """
-    _load(-quantity(mass, "mass"), segment, point, rig, as_json=as_json)
+    _load(-quantity(mass, "mass", LOAD_KG_MAX), segment, point, rig, as_json=as_json)
 
 
 def swap(

@@ -1,5 +1,6 @@
 """Commands that apply a stimulus to a running robot: tilt, translate, wrench."""
 
+from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -12,7 +13,7 @@ from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.settings import value_of
 from decmesh.scenario.ticks import ResolutionError
 from protocol.robot import events
-from protocol.robot.events import Command
+from protocol.robot.events import FORCE_N_MAX, TILT_RAD_MAX, TRANSLATION_M_MAX, Command
 
 if TYPE_CHECKING:
     from decmesh.scenario.schema.stimulus_tables import SizedStimulus
@@ -39,7 +40,7 @@ def tilt(
 
     Example: decmesh tilt prts cycles=3 --by 1deg
     """
-    rad, rad_s = _quantity(by, "angle"), _quantity(velocity, "angular velocity")
+    rad, rad_s = _quantity(by, "angle", TILT_RAD_MAX), _quantity(velocity, "angular velocity")
     stimulus = parse_stimulus(kind, keys, rad, rad_s, unit="rad")
     send_command(lambda _status: events.Tilt(*stimulus), rig, as_json=as_json)
 
@@ -56,9 +57,8 @@ def translate(
 
     Example: decmesh translate raised-cosine out_s=0.5 hold_s=1 --by 2cm
     """
-    stimulus = parse_stimulus(
-        kind, keys, _quantity(by, "length"), _quantity(velocity, "velocity"), unit="m"
-    )
+    size_m = _quantity(by, "length", TRANSLATION_M_MAX)
+    stimulus = parse_stimulus(kind, keys, size_m, _quantity(velocity, "velocity"), unit="m")
     send_command(lambda _status: events.Translation(*stimulus), rig, as_json=as_json)
 
 
@@ -83,7 +83,11 @@ def wrench(
     Example: decmesh wrench raised-cosine out_s=0.5 hold_s=0 --forward 20N
     """
     at_m = _quantity(point, "length")
-    components = quantity(forward, "force"), quantity(up, "force"), quantity(moment, "moment")
+    components = (
+        quantity(forward, "force", FORCE_N_MAX),
+        quantity(up, "force", FORCE_N_MAX),
+        quantity(moment, "moment", FORCE_N_MAX),
+    )
     if not any(components):
         raise typer.BadParameter("a wrench needs --forward, --up or --moment")
     _, stimulus = parse_stimulus(kind, keys, 1.0, None, unit="", force=max(map(abs, components)))
@@ -101,8 +105,8 @@ def wrench(
 ALL = (tilt, translate, wrench)
 
 
-def _quantity(text: str | None, kind: str) -> float | None:
-    return None if text is None else quantity(text, kind)
+def _quantity(text: str | None, kind: str, limit: float = inf) -> float | None:
+    return None if text is None else quantity(text, kind, limit)
 
 
 def parse_stimulus(

@@ -8,7 +8,7 @@ translation.
 """
 
 from collections.abc import Sequence
-from math import pi
+from math import degrees, inf, pi
 from pathlib import Path
 from typing import Annotated, Literal, NamedTuple, assert_never
 
@@ -118,6 +118,10 @@ AnyStimulus = Annotated[
 ]
 
 
+SIZE_MAX = {"rad": TILT_RAD_MAX, "m": TRANSLATION_M_MAX, "": inf}
+"""The largest peak-to-peak amplitude, by its unit."""
+
+
 class Amplitude(NamedTuple):
     """The requested amplitude of a stimulus in SI units; None where it is not specified."""
 
@@ -145,11 +149,18 @@ def resolve_stimulus(
     Raises `ResolutionError`.
     """
     try:
-        return _resolve_stimulus(table, amplitude, unit=unit, folders=folders)
+        sized = _resolve_stimulus(table, amplitude, unit=unit, folders=folders)
     except ResolutionError:
         raise
     except ValueError as error:  # The stimulus rejected conflicting parameters.
         raise ResolutionError(f"stimulus: {error}") from error
+    if amplitude.peak_to_peak is None and abs(sized.size) > SIZE_MAX[unit]:
+        factor, symbol = (degrees(1.0), "°") if unit == "rad" else (1.0, " m")
+        raise ResolutionError(
+            f"{amplitude.velocity_key}: gives {factor * abs(sized.size):.4g}{symbol} peak to peak,"
+            f" above the limit of {factor * SIZE_MAX[unit]:.3g}{symbol}; lower it"
+        )
+    return sized
 
 
 def _resolve_stimulus(
@@ -181,9 +192,7 @@ def _resolve_stimulus(
                 )
             column = read_column(table.file, table.column, unit=unit, folders=folders)
             if unit:
-                return _motion(
-                    column, amplitude, TILT_RAD_MAX if unit == "rad" else TRANSLATION_M_MAX
-                )
+                return _motion(column, amplitude, SIZE_MAX[unit])
             return SizedStimulus(1.0, _force(column, amplitude.force, normalise=table.normalise))
         case _:
             assert_never(table)

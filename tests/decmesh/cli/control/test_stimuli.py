@@ -1,13 +1,15 @@
 """Stimuli on the command line use the same keys as in a scenario file."""
 
+from collections.abc import Callable
 from math import pi, radians
 from pathlib import Path
 
 import pytest
 import typer
 
-from decmesh.cli.control.faults import quantity
-from decmesh.cli.control.stimuli import parse_stimulus
+from decmesh.cli.control.body import load
+from decmesh.cli.control.faults import push, quantity, reference
+from decmesh.cli.control.stimuli import parse_stimulus, tilt, translate, wrench
 from protocol.robot.stimuli import Points, Prts, RaisedCosine, Ramp, Sines
 
 
@@ -71,3 +73,22 @@ def test_an_error_names_its_key(kind: str, keys: list[str], line: str) -> None:
 )
 def test_quantities_are_converted_to_si_units(text: str, kind: str, value: float) -> None:
     assert quantity(text, kind) == pytest.approx(value)
+
+
+@pytest.mark.parametrize(
+    ("command", "ending"),
+    [
+        (lambda: reference("hip", "-400deg"), "'-400deg' is too large; use at most ±183.3deg"),
+        (lambda: reference("hip", "9rad"), "'9rad' is too large; use at most ±3.2rad"),
+        (lambda: tilt("prts", by="41deg"), "'41deg' is too large; use at most ±40.1deg"),
+        (lambda: tilt("prts", velocity="20deg/s"), "above the limit of 40.1°; lower it"),
+        (lambda: translate("prts", by="10001mm"), "use at most ±10000mm"),
+        (lambda: push("11kN"), "use at most ±10kN"),
+        (lambda: wrench("prts", up="11kN"), "use at most ±10kN"),
+        (lambda: load("10000001g"), "use at most ±10000000g"),
+    ],
+)
+def test_a_limit_has_the_unit_that_was_typed(command: Callable[[], None], ending: str) -> None:
+    with pytest.raises(typer.BadParameter) as caught:
+        command()
+    assert str(caught.value).endswith(ending)
