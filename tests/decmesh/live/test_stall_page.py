@@ -33,8 +33,10 @@ def test_the_page_is_live_again_after_a_stall(browser, tmp_path):
             plant.suspend()
             try:
                 page.wait_for("#notice", "The plant does not answer")
-                with pytest.raises(LiveError):  # So the page's earlier request has timed out too.
-                    client.status()
+                page.command("heal", "the plant at")
+                assert page.texts("#result")[0].endswith("it may be suspended or overloaded")
+                with pytest.raises(LiveError, match="suspended, overloaded or of another release"):
+                    client.status()  # Its first request. The page's earlier one has timed out too.
                 browser.open(browser.evaluate("location.href"), 1280, 800)
                 page.wait_for("#mode", "No answer")
                 stalled_tick = page.tick()
