@@ -6,6 +6,7 @@ import { fixed } from "./states.js";
 
 const [TOP, BOTTOM, ROW, FEET_WIDTH, SIDE_SHARE] = [26, 24, 14, 128, 0.33];
 const [SIDE_MARGIN, FRONT_MARGIN] = [4, 46];
+const NAME = { letterWidth: 6.4, height: 13 };
 const PITCH = /^(left|right)_(ankle|knee|hip)$/;
 const FOOT_ROWS = [
   ["load", (foot) => fixed(foot.force_n, 0, " N")],
@@ -17,6 +18,7 @@ const FOOT_ROWS = [
 const sideOf = (name) => name.split("_")[0];
 const range = (values) => [Math.min(...values), Math.max(...values)];
 const polygon = (points) => points.map((point) => point.join()).join(" ");
+const overlap = (a, b) => Math.abs(a.x - b.x) < (a.width + b.width) / 2 && Math.abs(a.y - b.y) < (a.height + b.height) / 2;
 
 export class BipedDrawing extends Drawing {
   draw(view, selected) {
@@ -30,6 +32,7 @@ export class BipedDrawing extends Drawing {
     const positions = this.boardPositions(view);
     this.drawCables(view, positions);
     this.drawBoards(view, positions);
+    this.drawNames(positions);
     this.drawFeet(biped, corners);
   }
 
@@ -90,6 +93,29 @@ export class BipedDrawing extends Drawing {
 
   boardRadius(joint) {
     return PITCH.test(joint) ? this.radius : 0.7 * this.radius;
+  }
+
+  /** Name each board at the nearest free place. The captions give its side, and a holder is beside its joint's pitch board. */
+  drawNames(positions) {
+    const discs = new Map([...positions].map(([joint, [x, y]]) => {
+      const size = 2 * this.boardRadius(joint) + 4;
+      return [joint, { x, y, width: size, height: size }];
+    }));
+    const taken = [...discs.values()];
+    const { left, size } = this.front;
+    const isFree = (box) => Math.abs(box.x - left - size / 2) < (size - box.width) / 2 + SIDE_MARGIN && box.y < this.height - box.height / 2 && !taken.some((other) => overlap(box, other));
+    for (const [joint, disc] of discs) {
+      const text = joint.split("_").at(-1);
+      const [width, { height }] = [NAME.letterWidth * text.length, NAME];
+      const [out, up] = [(sideOf(joint) === "left" ? 1 : -1) * ((disc.width + width) / 2 + 1), this.radius + height / 2 + 3];
+      const offsets = [[out, 0], [0, -up], [0, up], [out / 2, -up], [out / 2, up], [0, -up - height - 1], [0, up + height + 1]];
+      const places = offsets.map(([dx, dy]) => ({ x: disc.x + dx, y: disc.y + dy, width, height }));
+      const place = places.find(isFree); // A fallen body may leave none.
+      if (place) taken.push(place);
+      const { x, y } = place ?? disc;
+      const look = this.selected === `board:${joint}` ? "board-name selected" : "board-name";
+      setText(this.shape("labels", "text", `label ${joint}`, { x, y, class: look }), place ? text : "");
+    }
   }
 
   /** The links of a leg bend outwards, a spare one furthest. The one between the ankles bends below the floor. */

@@ -53,7 +53,9 @@ export function showOutcome(robot, index, { onRewind }) {
     },
   };
   for (const [name, action] of Object.entries(actions)) robot.find(`[data-action=${name}]`).addEventListener("click", () => attempt(action));
-  robot.find(".run-name").textContent = robot.about.name;
+  const { name, folder } = robot.about;
+  robot.find(".run-name").textContent = name;
+  if (name !== folder && !name.endsWith(`(${folder})`)) robot.find(".run-folder").textContent = `(${folder})`;
   robot.find(".headline").textContent = "Analysing the run…";
   attempt(async () => describe(robot, await accepted(get(`outcome?run=${index}`))));
 }

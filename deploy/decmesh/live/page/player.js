@@ -63,7 +63,9 @@ export class Player {
       return;
     }
     const length = step === "epoch" ? this.first.epoch_ticks : 1;
-    this.go((Math.floor(Math.round(this.tick) / length) + Number(by)) * length);
+    // From within an epoch, a step in either direction ends at the nearest start of one.
+    const round = by < 0 ? Math.ceil : Math.floor;
+    this.go((round(Math.round(this.tick) / length) + Number(by)) * length);
   }
 
   // Own timers open their epochs at ticks that only the server knows.

@@ -14,7 +14,7 @@ export class Scales {
     this.axis.last = Math.max(...abouts.map((about) => (about.start_tick + Math.max(about.ticks, 1)) * about.tick_s));
   }
 
-  // `listener()` is called before the next frame if a common range has changed.
+  // `listener()` is called before the next frame if a common range or the plots' margin has changed.
   listen(listener) {
     this.listeners.push(listener);
   }

@@ -1,7 +1,7 @@
 // The named signals of custom code: one plot per name, one line per board. Only plots that are shown load data.
 // A point is [tick, value], and holds until the next. Null is a gap, and a text is a value that no axis can show.
 
-import { colour, dashes, drawGrid, element, figure, legendKey, number, plotArea, search, stroke, surface, write } from "./chart.js";
+import { PLAIN_MAX, colour, dashes, drawGrid, element, figure, legendKey, number, plotArea, search, stroke, surface, write } from "./chart.js";
 import { ExactTicks, PENDING } from "./exact_ticks.js";
 import { ask } from "./timeline_data.js";
 
@@ -9,10 +9,11 @@ const PLOTS_AT_FIRST = 3;
 const LIVE_PAUSE_MS = 300;
 const MARK_PX = 3;
 const POINT_RADIUS_PX = 2;
+const [LEGEND_DIGITS, AXIS_DIGITS] = [5, 12]; // Grid lines are at round values, which may differ only in a late digit.
 
-function label(value) {
+function label(value, digits = LEGEND_DIGITS) {
   const size = Math.abs(value);
-  return size && (size < 1e-3 || size >= 1e6) ? Number(value.toPrecision(5)).toExponential().replace(/^-/, "−") : number(value, 5);
+  return size && (size < 1e-3 || size >= PLAIN_MAX) ? Number(value.toPrecision(digits)).toExponential().replace(/^-/, "−") : number(value, digits);
 }
 
 class SignalChart {
@@ -64,7 +65,7 @@ class SignalChart {
     if (this.figure.hidden) return;
     this.load(scene.axis);
     const [area, tickS] = [surface(this.canvas), this.timeline.about.tick_s];
-    const y = drawGrid(area, low, high, label);
+    const y = drawGrid(area, low, high, (value) => label(value, AXIS_DIGITS));
     plotArea(area, scene, () => {
       const x = (tick) => scene.axis.x(tick * tickS, area.width);
       for (const line of this.lines) {
