@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from decmesh.plots.figures import WIDTH_IN
 from decmesh.report.compose import compose, write
 from decmesh.report.runs import analyse_recording
 from tests.decmesh.browser import PROGRAM, Browser
@@ -207,3 +208,15 @@ def test_a_short_reason_is_beside_its_verdict(tmp_path: Path) -> None:
         laptop.open(report, 1366, 768)
         reason_left = laptop.evaluate(edge % (".reason", "left"))
         assert reason_left > laptop.evaluate(edge % (".result", "right"))
+
+
+def test_an_enlarged_png_is_as_wide_as_an_svg(chromium: Browser, tmp_path: Path) -> None:
+    short = recording(run("paper", "run.duration_s=0.2"))
+    page, pictures = compose([analyse_recording(short, "paper")])
+    pictures.draw()
+    pictures.images[0].svg += b" " * 10**6  # As large as that of a long chain.
+    chromium.open(write(page, pictures, tmp_path)[0], PHONE)
+    enlarged = "e => (e.focus(), [e.firstChild.src.split(';')[0], e.scrollWidth])"
+    shown = chromium.evaluate(f"[...document.querySelectorAll('.wide .scroll')].map({enlarged})")
+    assert {kind for kind, _ in shown} == {"data:image/png", "data:image/svg+xml"}
+    assert {width for _, width in shown} == {round(96 * WIDTH_IN)}
