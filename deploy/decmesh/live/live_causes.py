@@ -94,10 +94,10 @@ class LiveCauses:
     def _is_hand_over(self, stretch: Stretch, now: int) -> bool:
         """A gap that is still open, or whose election is, gets the time that a hand-over takes."""
         ticks = stretch.ticks
-        for opened, is_success in reversed(self._elections.decisions):
-            if opened.start <= ticks.start:
-                if ticks.start < (end_tick := opened.stop + self._report_ticks):
-                    return is_success and ticks.stop <= end_tick
+        for decision in reversed(self._elections.decisions):
+            if decision.ticks.start <= ticks.start:
+                if ticks.start < (end_tick := decision.ticks.stop + self._report_ticks):
+                    return decision.is_success and ticks.stop <= end_tick
                 break
         is_pending = ticks.stop >= now or ticks.start >= self._elections.settled_tick
         return is_pending and not stretch.is_overlap and len(ticks) <= self._hand_over_ticks
