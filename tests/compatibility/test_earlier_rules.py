@@ -13,6 +13,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.reading import read_recording
+from decmesh.recording.repeats import simulated_again
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.uses import CHECK
@@ -51,7 +52,8 @@ def rules_notes(source, *settings):
 @pytest.mark.parametrize("spool", SPOOLS)
 def test_only_the_stored_rules_repeat_the_motion(spool):
     stored = read_recording(spool).trajectory
-    earlier, current = simulated(stored.scenario), simulated(with_current_rules(stored.scenario))
+    earlier = simulated_again(stored.scenario)
+    current = simulated(with_current_rules(stored.scenario))
     np.testing.assert_allclose(earlier.angles_rad, stored.angles_rad, rtol=0, atol=1e-9)
     assert np.abs(current.angles_rad - stored.angles_rad).max() > 1e-7
 

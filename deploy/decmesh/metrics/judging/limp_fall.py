@@ -12,7 +12,7 @@ from decmesh.metrics.judging.fall_cause import RECENT_S
 from decmesh.metrics.judging.follow_up import FollowUp, can_follow, is_built_in
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import continuation
-from decmesh.recording.trajectory import Simulation
+from decmesh.recording.repeats import repeat_simulation
 from protocol.robot.scenario import ConflictError, Scenario, ScenarioError
 
 POSTPONED_S = 3.0
@@ -87,7 +87,7 @@ def joints_to_brake(
         return suspects
     try:
         scenario = continuation(run, facts, max(ticks, run.scenario.run.ticks))
-        repeat = Simulation(with_brakes(scenario)).until(ticks)
+        repeat = repeat_simulation(with_brakes(scenario)).until(ticks)
     except (ConflictError, ScenarioError, OSError):
         return suspects
     return fall.limp_joints if fall.is_prevented(fall_of(RunMetrics(repeat))) else ()

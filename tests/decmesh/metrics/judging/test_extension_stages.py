@@ -61,7 +61,7 @@ def test_a_runaway_accelerates_and_leaves_its_repeat(own_rad, repeated_rad, is_d
         scenario = calm_run().scenario
         return SimpleNamespace(angles_rad=angles_rad, scenario=scenario, ending=COMPLETE, lost=())
 
-    monkeypatch.setattr(driven_motion, "simulated", lambda *_: swaying(repeated_rad))
+    monkeypatch.setattr(driven_motion, "simulated_again", lambda *_: swaying(repeated_rad))
     run, states = swaying(own_rad), np.arange(len(TIMES_S))
     samples = SimpleNamespace(times_s=TIMES_S, states=states, orientations_rad=run.angles_rad)
     longer = SimpleNamespace(trajectory=run, samples=samples)

@@ -58,5 +58,5 @@ def test_without_a_repeat_only_a_recent_outage_counts(
 def test_custom_code_is_not_run_again_for_a_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     settings = ["run.duration_s=3", f"event=[{unplug('knee', 0.1, 2.5)}]"]
     run = RunMetrics(simulated(load("computed-torque", settings)))
-    monkeypatch.delattr("decmesh.metrics.judging.limp_fall.Simulation")
+    monkeypatch.delattr("decmesh.metrics.judging.limp_fall.repeat_simulation")
     assert joints_to_brake(run, {}, None, may_repeat=True) == ("knee",)
