@@ -88,7 +88,7 @@ def _serve(requests: socket.socket) -> None:
     for name in PRELOADED:
         import_module(name)
     import_module("decmesh.scenario.load").load("paper")  # The validators are built on first use.
-    import_module("decmesh.children").subprocess = forks.forking_subprocess()
+    import_module("decmesh.child_processes.children").subprocess = forks.forking_subprocess()
     request = fork_server.serve(requests)
     forks.policy.may_fork = request["may_fork"]
     sys.argv = request["command"][2:]

@@ -160,7 +160,7 @@ def popen(command, **options):
 
 
 def forking_subprocess():
-    """Return a substitute for the `subprocess` of `decmesh.children`."""
+    """Return a substitute for the `subprocess` of `decmesh.child_processes.children`."""
     return SimpleNamespace(**vars(subprocess) | {"Popen": popen})
 
 

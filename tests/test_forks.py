@@ -59,7 +59,7 @@ def test_the_children_of_a_real_launcher_are_forks(options, count, monkeypatch):
         started.append(popen(*arguments, **keywords))
         return started[-1]
 
-    monkeypatch.setattr("decmesh.children.subprocess.Popen", listed_popen)
+    monkeypatch.setattr("decmesh.child_processes.children.subprocess.Popen", listed_popen)
     result = CliRunner().invoke(app, ["run", "paper", "--duration", "5ms", *options])
     assert result.exit_code == ExitCode.OK, result.output
     assert [type(process) for process in started] == [ForkedProcess] * count

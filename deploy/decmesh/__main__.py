@@ -6,7 +6,7 @@ import sys
 from typing import NoReturn
 
 from decmesh.packages import exit_if_shadowed
-from decmesh.stale_junit import remove_stale_junit
+from decmesh.user_files.stale_junit import remove_stale_junit
 
 YOUNG_OBJECTS_MAX = 50_000
 """Allocations between two garbage collections. Libraries and recordings are long-lived objects."""

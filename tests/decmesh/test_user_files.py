@@ -13,10 +13,10 @@ from typing import NamedTuple
 import pytest
 
 import decmesh as api
-from decmesh.atomic_file import atomic_text, write_all
 from decmesh.cli.command_table import LazyCommands
-from decmesh.kept_files import MANIFEST
 from decmesh.tolerance.finding_folder import FindingFolder
+from decmesh.user_files.atomic_file import atomic_text, write_all
+from decmesh.user_files.kept_files import MANIFEST
 from tests.commands import decmesh
 
 MINE = b"# three weeks of trials\n"

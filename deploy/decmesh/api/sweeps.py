@@ -15,10 +15,10 @@ from decmesh.api.argument_errors import with_arguments
 from decmesh.api.assigned import AssigningPool, CaseAssignments, run_assigned
 from decmesh.api.notes import log_note
 from decmesh.failure import FailedError
-from decmesh.kept_files import keeping_files
 from decmesh.sweep.journal import Journal, locked_folder
 from decmesh.sweep.pool import worker_pool
 from decmesh.sweep.runner import Case, Experiment, Result, Sweep
+from decmesh.user_files.kept_files import keeping_files
 from protocol.edits import print_session_notes
 from protocol.process.exit_codes import ExitCode
 

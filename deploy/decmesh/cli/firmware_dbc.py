@@ -4,12 +4,12 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from decmesh.atomic_file import atomic_text
 from decmesh.cli.terminal import log
 from decmesh.failure import writing
-from decmesh.kept_files import keeping_files
 from decmesh.recording.can.dbc import NAME_LENGTH_MAX, NO_NODE, Message, Signal, database_text
 from decmesh.recording.can.identifiers import EXTENDED_BASE
+from decmesh.user_files.atomic_file import atomic_text
+from decmesh.user_files.kept_files import keeping_files
 from plant_server.bus.scheduler import BACKGROUND_BYTES
 from protocol.robot.scenario import Scenario
 from protocol.wire.user_frames import STANDARD_ID_MAX

@@ -7,11 +7,11 @@ from typing import Annotated
 
 import typer
 
-from decmesh.atomic_file import atomic_new
 from decmesh.cli.scenarios import ScenarioArgument
 from decmesh.cli.terminal import JsonOption, SetOption, log_notes, out, print_files, print_json
 from decmesh.failure import writing
 from decmesh.scenario.uses import CONVERT
+from decmesh.user_files.atomic_file import atomic_new
 from protocol.robot.scenario import ScenarioError, Security
 
 VALID_DAYS = 365

@@ -6,7 +6,7 @@ from contextlib import contextmanager, suppress
 from itertools import count
 from pathlib import Path
 
-from decmesh.children import Children
+from decmesh.child_processes.children import Children
 from decmesh.cli.terminal import log
 from decmesh.launch.folders import new_folder, release_claims
 from protocol.process.interpreter import module_command

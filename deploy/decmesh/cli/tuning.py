@@ -14,7 +14,6 @@ from typing import Any, NamedTuple
 from rich import box
 from rich.table import Table
 
-from decmesh.atomic_file import atomic_new
 from decmesh.cli.terminal import log, out, print_table
 from decmesh.failure import writing
 from decmesh.isolation.allocator import retain_freed_memory
@@ -28,6 +27,7 @@ from decmesh.tuning.gains import KINDS, Kind
 from decmesh.tuning.parts_verdicts import PartsVerdict, verify_parts
 from decmesh.tuning.standing import StandingVerdict, Verification
 from decmesh.tuning.tune import Progress, TuningResult, tune_gains
+from decmesh.user_files.atomic_file import atomic_new
 from protocol.process.exit_codes import ExitCode
 from protocol.process.shell import quote_path
 from protocol.process.streams import one_line

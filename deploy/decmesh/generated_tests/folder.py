@@ -18,7 +18,6 @@ from typing import NamedTuple
 
 from msgspec import to_builtins
 
-from decmesh.atomic_file import write_all
 from decmesh.failure import FailedError, writing
 from decmesh.generated_tests.control.robot import custom_joints
 from decmesh.generated_tests.plan import BASE, OPTIONAL, GeneratedFile
@@ -29,6 +28,7 @@ from decmesh.scenario.reading import FILE_BYTES_MAX, read_layers
 from decmesh.scenario.requirements import upper_limits
 from decmesh.scenario.uses import GENERATE
 from decmesh.scenario.writing import EXTENDS, extends_value, inline
+from decmesh.user_files.atomic_file import write_all
 from protocol.process.exit_codes import ExitCode
 from protocol.process.text_file import TextFileError, read_text
 from protocol.robot.canonical_json import canonical_json

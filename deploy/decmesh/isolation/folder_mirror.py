@@ -17,7 +17,7 @@ from contextlib import suppress
 from itertools import islice
 from pathlib import Path
 
-from decmesh.protected_files import own_reads
+from decmesh.user_files.protected_files import own_reads
 
 PREFIX = "decmesh-repeat-"
 """The start of the name of each scratch folder."""

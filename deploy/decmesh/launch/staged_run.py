@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from pathlib import Path
 
-from decmesh.children import POLL_S
+from decmesh.child_processes.children import POLL_S
 from decmesh.launch.processes import PLANT, LaunchWatch, Processes
 from decmesh.launch.run import on_free_ports
 from protocol.process.suspension import RunningClock

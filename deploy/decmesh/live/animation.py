@@ -17,7 +17,6 @@ from matplotlib.figure import Figure
 from matplotlib.patches import FancyArrowPatch
 from numpy.typing import NDArray
 
-from decmesh.atomic_file import atomic_file
 from decmesh.bodies.shapes import Shape
 from decmesh.live.gif import write_gif
 from decmesh.live.recorded_run import ABSENT, RecordedRun
@@ -42,6 +41,7 @@ from decmesh.recording.arrays import Recording
 from decmesh.recording.changing_body import bodies
 from decmesh.recording.mcap.viewers import BOARD_COLOURS
 from decmesh.recording.trajectory import Trajectory
+from decmesh.user_files.atomic_file import atomic_file
 from protocol.robot.biped import CHAIN_JOINTS, LEGS
 from protocol.robot.states import State
 

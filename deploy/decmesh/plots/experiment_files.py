@@ -13,11 +13,11 @@ from hashlib import sha256
 from itertools import product
 from pathlib import Path
 
-from decmesh.atomic_file import atomic_file
 from decmesh.isolation.forks import map_in_forks, run_when_idle
 from decmesh.isolation.machine import usable_cores
 from decmesh.metrics.judging.follow_up import is_built_in
 from decmesh.recording.trajectory import Trajectory, simulated
+from decmesh.user_files.atomic_file import atomic_file
 from protocol.robot.scenario import Scenario
 
 File = tuple[str, str]

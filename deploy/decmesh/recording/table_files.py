@@ -10,11 +10,11 @@ from zipfile import ZIP_DEFLATED, ZipFile
 import numpy as np
 from numpy.typing import NDArray
 
-from decmesh.atomic_file import atomic_file
 from decmesh.extras import missing_extra
 from decmesh.tabular.columns import scratch_folder
 from decmesh.tabular.csv_columns import csv_rows
 from decmesh.tabular.csv_file import csv_text
+from decmesh.user_files.atomic_file import atomic_file
 
 Column = NDArray[Any]
 Table = dict[str, Column]

@@ -4,10 +4,10 @@ from pathlib import Path
 
 from matplotlib.figure import Figure
 
-from decmesh.atomic_file import atomic_file
 from decmesh.isolation.forks import map_in_forks
 from decmesh.isolation.machine import usable_cores
 from decmesh.plots.figures import encode_figure, enlarged_page, fix_layout
+from decmesh.user_files.atomic_file import atomic_file
 
 EXTENSIONS = ("svg", "png")
 

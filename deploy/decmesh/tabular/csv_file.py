@@ -7,7 +7,7 @@ from io import StringIO
 from pathlib import Path
 from typing import Any
 
-from decmesh.atomic_file import atomic_text
+from decmesh.user_files.atomic_file import atomic_text
 
 FORMULA_STARTS = ("=", "+", "-", "@")
 

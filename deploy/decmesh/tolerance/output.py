@@ -4,15 +4,15 @@ import json
 from collections.abc import Callable
 from pathlib import Path
 
-from decmesh.atomic_file import atomic_text
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.failure import writing
-from decmesh.kept_files import discard
 from decmesh.progress import progress
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.searches.results import ClaimResult, Failure, ScenarioTraits, StressResult
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.trials.trial import Trial
+from decmesh.user_files.atomic_file import atomic_text
+from decmesh.user_files.kept_files import discard
 from protocol.process.home_folder import shareable
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import ScenarioError

@@ -5,10 +5,10 @@ import errno
 import pytest
 from typer.testing import CliRunner
 
-from decmesh.atomic_file import atomic_new
 from decmesh.cli.application import app
 from decmesh.failure import FailedError
 from decmesh.launch.folders import CLAIM
+from decmesh.user_files.atomic_file import atomic_new
 
 
 @pytest.mark.slow

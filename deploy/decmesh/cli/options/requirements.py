@@ -8,7 +8,7 @@ import typer
 
 from decmesh.failure import FailedError
 from decmesh.scenario.uses import INSPECT
-from decmesh.stale_junit import has_results
+from decmesh.user_files.stale_junit import has_results
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import Scenario
 

@@ -10,7 +10,7 @@ from collections.abc import Generator, Iterator
 from functools import partial
 from pathlib import Path
 
-from decmesh.children import PIPES, Children
+from decmesh.child_processes.children import PIPES, Children
 from decmesh.isolation import machine
 from decmesh.launch.processes import RunFailedError
 from decmesh.launch.rigs import NoPortsError, claim_ports

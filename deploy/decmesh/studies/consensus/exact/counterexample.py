@@ -20,7 +20,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
-from decmesh.atomic_file import atomic_text
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.judged_run import Numbers
 from decmesh.evaluation.policy import Policy
@@ -43,6 +42,7 @@ from decmesh.studies.consensus.exact.results import ExactResult, Example, Outcom
 from decmesh.studies.consensus.exact.series import PERIOD_TICKS, period_ticks
 from decmesh.studies.consensus.exact.series_events import TICKS_PER_S, series_tables
 from decmesh.studies.consensus.graphs import arc_table
+from decmesh.user_files.atomic_file import atomic_text
 from module_agent.firmware.config import Source
 from protocol.robot.scenario import ScenarioError
 

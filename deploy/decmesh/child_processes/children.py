@@ -23,7 +23,7 @@ from protocol.process.stop_signals import signals_deferred
 from protocol.process.suspension import RunningClock
 
 if TYPE_CHECKING:
-    from decmesh.process_tree import ProcessTree
+    from decmesh.child_processes.process_tree import ProcessTree
 
 STOP_TIMEOUT_S = 1.5
 """Time for children to exit after SIGTERM before they are killed."""
@@ -183,7 +183,7 @@ class Children:
         for output in outputs:
             self._selector.register(output.stream, selectors.EVENT_READ, output)
         if as_tree:
-            from decmesh.process_tree import ProcessTree  # noqa: PLC0415 - a slow import
+            from decmesh.child_processes.process_tree import ProcessTree  # noqa: PLC0415 - a slow import
 
             self.by_name[name] = child._replace(tree=ProcessTree(process.pid))
         return process.pid

@@ -13,7 +13,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from decmesh.protected_files import protected_files
+from decmesh.user_files.protected_files import protected_files
 
 
 def written(run):

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from decmesh.children import LINE_BYTES_MAX, Children
+from decmesh.child_processes.children import LINE_BYTES_MAX, Children
 from protocol.process.stop_signals import StoppedError, signals_deferred
 from protocol.process.streams import child_environment
 
@@ -59,7 +59,7 @@ def test_a_stop_signal_does_not_lose_the_current_line() -> None:
 
 
 def test_only_a_child_that_saves_results_may_be_slow_to_stop(monkeypatch):
-    monkeypatch.setattr("decmesh.children.STOP_TIMEOUT_S", 0.0)
+    monkeypatch.setattr("decmesh.child_processes.children.STOP_TIMEOUT_S", 0.0)
     code = "import signal, time; signal.signal(15, lambda *_: time.sleep({}) or exit(7)); print()"
     lines, processes = [], []
     with Children(print) as children:

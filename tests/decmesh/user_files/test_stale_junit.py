@@ -4,8 +4,8 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
-from decmesh.stale_junit import remove_stale_junit
 from decmesh.tabular.junit import JunitCase, write_cases
+from decmesh.user_files.stale_junit import remove_stale_junit
 from tests.commands import decmesh
 
 PASSED = [JunitCase("paper", "complete", "passed")]

@@ -8,8 +8,8 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-from decmesh import children as children_module
-from decmesh.children import Children
+from decmesh.child_processes import children as children_module
+from decmesh.child_processes.children import Children
 from protocol.process.streams import child_environment
 from tests.system.rig import TIMEOUT_S, alive, eventually
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import IO
 
-from decmesh.kept_files import make_room
+from decmesh.user_files.kept_files import make_room
 
 UNFINISHED = ".unfinished"
 
