@@ -37,7 +37,9 @@ def test_playback_has_the_recoveries_of_the_terminal(browser, tmp_path):
     with served_page(browser, recorded_source([tmp_path / "run"])) as page:
         assert entries(page) == [RETURN, REPAIR]
         assert page.visible(".events .recovery")
-    in_terminal = re.findall(r"all agree \d+ ms after \w+ \w+ \(.*?\)", " ".join(printed.split()))
+    pattern = r"(all agree \d+ ms after \w+ \w+) (wait .*? agreeing election \d+ ms)"
+    found = re.findall(pattern, " ".join(printed.split()))
+    in_terminal = [f"{total} ({parts})" for total, parts in found]
     assert in_terminal == [text.partition(": ")[2] for _, text in (RETURN, REPAIR)]
 
 
