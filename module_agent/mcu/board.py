@@ -103,7 +103,7 @@ class EmulatedBoard(Board):
 
     def _start(self) -> None:
         request = [
-            MailboxRecord(RecordKind.BOARD_FILE, 0, self.config.file + b"\0"),
+            MailboxRecord(RecordKind.BOARD_FILE, 0, self._board_file() + b"\0"),
             MailboxRecord(RecordKind.ADMISSION, 0, ADMISSION.pack(self.run_id, self.incarnation)),
         ]
         try:
@@ -112,6 +112,17 @@ class EmulatedBoard(Board):
         except ChipFaultError as error:
             raise start_error(self.config, error, self.log) from None
         self._chip.clear_counts()
+
+    def _board_file(self) -> bytes:
+        """Return the configuration, with the key `failsafe_revised` for an ELF that knows it.
+
+        Without it, firmware up to 0.16.0 would silently follow version 1 of the fail-operational
+        rules. It cannot be rejected, because it declares the same constant bits as that of 0.17.0.
+        """
+        mode, key = b'"fail_operational":1', b"failsafe_revised"
+        if key not in self.image.flash:
+            return self.config.file
+        return self.config.file.replace(mode, b'%b,"%b":1' % (mode, key))
 
     def _request(self, observation: Observation) -> list[MailboxRecord]:
         records = [MailboxRecord(RecordKind.OBSERVATION, 0, encode(observation))]

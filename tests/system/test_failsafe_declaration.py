@@ -159,6 +159,20 @@ def test_conform_rejects_an_elf_with_earlier_rules_except_in_basic_mode(elves):
 
 
 @needs_emulator
+def test_an_elf_that_reads_the_key_of_revised_rules_still_gets_it(tmp_path):
+    """Firmware up to 0.16.0 declares today's bits, but follows version 1 without this key."""
+    export_sources(tmp_path)
+    main = tmp_path / "mcu" / "firmware.c"
+    check = r"""if (!strstr((const char *)record->payload, "\"failsafe_revised\":1,"))
+      return "version 1";
+    return read_board_file("""
+    main.write_text(main.read_text().replace("return read_board_file(", check))
+    firmware_compilation("cortex-m7", root=tmp_path).build(tmp_path / "reads.elf")
+    mcu = f"board.hip.mcu={{core='cortex-m7', elf='{tmp_path / 'reads.elf'}'}}"
+    assert NOTE not in run(tmp_path / "run", mcu, options=["--twin"])
+
+
+@needs_emulator
 def test_two_legs_reject_an_elf_without_the_roll(elves, tmp_path):
     pytest.importorskip("mujoco")
     mcu = f"board.left_hip.mcu={{core='cortex-m7', elf='{elves / 'current.elf'}'}}"

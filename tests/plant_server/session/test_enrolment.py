@@ -242,7 +242,7 @@ def decide_features(declared: int, **settings: Any) -> EnrolmentReply:
     return decode_reply(encode_enrolment(reply))
 
 
-@pytest.mark.parametrize("features", [16, 16 | 32, 16 | 32 | 512, 512, 1024])
+@pytest.mark.parametrize("features", [16, 16 | 32, 16 | 32 | 512, 16 | 512 | 1024, 512, 1024])
 def test_a_board_with_earlier_rules_is_rejected_with_the_remedy(features):
     reply = decide_features(features, fail_operational=True)
     assert reply.verdict == EnrolmentVerdict.WRONG_VERSION
