@@ -6,13 +6,11 @@ run folder outside the home folder it names the user too, and it fails once that
 
 import os
 import re
-from collections.abc import Callable
 from functools import cache
 from typing import Any
 
-from msgspec.structs import replace
-
 from protocol.process.shell import quote
+from protocol.robot.host_paths import with_paths
 from protocol.robot.scenario import Scenario, canonical
 
 HOME = "{home}"
@@ -50,13 +48,13 @@ def shareable(value: Any) -> Any:
 
 def stored_form(scenario: Scenario) -> bytes:
     """Return the content of a `scenario.json`. `with_home` restores its paths."""
-    return canonical(_with_paths(scenario, lambda path: without_home(path, HOME)))
+    return canonical(with_paths(scenario, lambda path: without_home(path, HOME)))
 
 
 def with_home(stored: Scenario) -> Scenario:
     """Place the paths of a stored scenario in the current user's home folder."""
     home = os.path.realpath(_home())
-    return _with_paths(stored, lambda path: path.replace(HOME, home))
+    return with_paths(stored, lambda path: path.replace(HOME, home))
 
 
 def _home() -> str:
@@ -67,16 +65,3 @@ def _home() -> str:
 def _spellings(home: str) -> list[str]:
     spellings = {each for each in (home.rstrip("/"), os.path.realpath(home)) if each.strip("/")}
     return sorted(spellings, key=len, reverse=True)
-
-
-def _with_paths(scenario: Scenario, convert: Callable[[str], str]) -> Scenario:
-    rig = scenario.rig
-    converted = replace(
-        rig,
-        keys=rig.keys and convert(rig.keys),
-        sources={module: convert(path) for module, path in rig.sources.items()},
-        firmware={joint: convert(path) for joint, path in rig.firmware.items()},
-        commands={joint: tuple(map(convert, argv)) for joint, argv in rig.commands.items()},
-        overridden_controllers=tuple(map(convert, rig.overridden_controllers)),
-    )
-    return scenario if converted == rig else replace(scenario, rig=converted)

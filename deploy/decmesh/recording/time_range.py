@@ -1,9 +1,10 @@
 """A range of simulated time that selects part of a recording."""
 
-from math import ceil, inf
+from math import inf
 from typing import NamedTuple
 
 from decmesh.failure import FailedError
+from decmesh.scenario.ticks import ticks_for
 from protocol.process.exit_codes import ExitCode
 from protocol.wire.frames import TICK_MAX
 
@@ -22,7 +23,7 @@ class TimeRange(NamedTuple):
         """Return the ticks that start within the range. Raises `FailedError` if there is none."""
         start_s, end_s = self.start_s or 0.0, inf if self.end_s is None else self.end_s
         if 0.0 <= start_s < end_s:
-            first, end = (ceil(round(min(at / tick_s, TICK_MAX), 6)) for at in (start_s, end_s))
+            first, end = (ticks_for(min(at, TICK_MAX * tick_s), tick_s) for at in (start_s, end_s))
             if first < end:
                 return range(first, end)
         raise FailedError(

@@ -20,6 +20,11 @@ def whole_ticks(duration_ms: float, tick_ms: float) -> int | None:
     return ticks if abs(ticks * tick_ms - duration_ms) <= WHOLE_TOLERANCE * duration_ms else None
 
 
+def ticks_for(time_s: float, tick_s: float) -> int:
+    """Return the fewest ticks that last a time. Decimal rounding errors add no tick."""
+    return ceil(round(time_s / tick_s, 6))
+
+
 def period_ticks(rate_hz: float, tick_ms: float) -> int | None:
     """Return the period of a rate that may be rounded, or None if it is not a whole number."""
     exact = min(1e3 / rate_hz / tick_ms, sys.maxsize)

@@ -4,11 +4,13 @@ import json
 import subprocess
 
 import pytest
+from msgspec.structs import replace
 
 from decmesh.scenario.load import load
 from protocol.process.home_folder import shareable, stored_form, with_home, without_home
 from protocol.process.shell import quote_path
-from protocol.robot.scenario import decode
+from protocol.robot.host_paths import without_host_paths
+from protocol.robot.scenario import canonical, decode
 
 
 @pytest.mark.parametrize(
@@ -45,3 +47,19 @@ def test_a_stored_command_is_restored_and_keeps_its_tilde(tmp_path, monkeypatch)
     scenario = load("paper", [f"board.hip.command={json.dumps(command)}"])
     assert str(tmp_path).encode() not in stored_form(scenario)
     assert with_home(decode(stored_form(scenario))) == scenario
+
+
+def test_a_stored_scenario_and_a_recording_convert_the_same_paths(monkeypatch):
+    monkeypatch.setenv("HOME", "/home/ada")
+    scenario, path = load("paper"), "/home/ada/robot/code"
+    rig = replace(
+        scenario.rig,
+        keys=path,
+        sources={"law": path},
+        firmware={"hip": path},
+        commands={"knee": (path, f"--gains={path}")},
+        overridden_controllers=(path,),
+    )
+    scenario = replace(scenario, rig=rig)
+    assert b"ada" not in stored_form(scenario)
+    assert b"ada" not in canonical(without_host_paths(scenario))

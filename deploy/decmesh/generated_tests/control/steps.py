@@ -1,7 +1,6 @@
 """The stimuli of a test, as steps whose size the calibration chooses."""
 
 from collections.abc import Iterator, Sequence
-from math import ceil
 from typing import Any, NamedTuple, Self
 
 from decmesh.generated_tests.control.robot import Posture, Robot, angle_deg
@@ -9,6 +8,7 @@ from decmesh.generated_tests.plan import Events, Settings
 from decmesh.metrics.judging.allow_lists import LENIENT
 from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.scenario.schema.units import Table, duration
+from decmesh.scenario.ticks import ticks_for
 
 TURN = "turn_deg"
 """Stands for `reference_deg` in a step, and counts from the reference of the test's posture."""
@@ -108,7 +108,7 @@ def timeline(robot: Robot, theme: Theme, tick_s: float) -> Iterator[Events]:
 
 def whole_ticks_s(time_s: float, tick_s: float) -> float:
     """Round a time up to whole ticks."""
-    return duration(ceil(round(time_s / tick_s, 6)), tick_s)
+    return duration(ticks_for(time_s, tick_s), tick_s)
 
 
 def rounded(value: float, digits: int = 2) -> float:

@@ -1,6 +1,6 @@
 """Remedies that several commands print."""
 
-from math import ceil
+from decmesh.scenario.ticks import ticks_for
 
 LONGER_RUN = "increase run.duration_s (or --duration, if given)"
 """The option conflicts with the key, and a recording does not contain which of them was used."""
@@ -11,7 +11,7 @@ AFTER_EVENT_S = 1.0
 
 def duration_with_event(tick: int, tick_s: float) -> str:
     """Return a value for `run.duration_s`, in whole ticks, that includes an event at `tick`."""
-    ticks = tick + ceil(round(AFTER_EVENT_S / tick_s, 6))
+    ticks = tick + ticks_for(AFTER_EVENT_S, tick_s)
     return f"{min(ticks, int(round(DURATION_S_MAX / tick_s, 6))) * tick_s:.12g}"
 
 
