@@ -56,8 +56,6 @@ def test_a_stored_scenario_and_a_recording_convert_the_same_paths(monkeypatch):
         scenario.rig,
         keys=path,
         sources={"law": path},
-        firmware={"hip": path},
-        commands={"knee": (path, f"--gains={path}")},
         overridden_controllers=(path,),
     )
     scenario = replace(scenario, rig=rig)
