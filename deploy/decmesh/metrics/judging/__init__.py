@@ -15,7 +15,7 @@ and a gate from `gates` selects those that count. Nine questions need another si
     Would brakes prevent the fall? Only a hint.     With brakes                 limp_fall
 
 The first six are parts of the follow-up, which `RunAnalysis.follow_up_plan` decides on.
-`durations` has its lengths. `custom_repeat` isolates custom code that runs again.
+`durations` has its lengths; slow robots may pass early. `custom_repeat` isolates custom code.
 A `bench_comparison` gets neither the follow-up nor the repeat of custom code.
 
 The code uses six terms for failed elections. `metrics/network` decides all but the last:
