@@ -8,7 +8,6 @@
 
 from collections.abc import Callable
 from contextlib import nullcontext
-from functools import cached_property
 from typing import TypeVar
 
 from decmesh.api.assigned import ScriptCode, warn_at_caller
@@ -19,10 +18,10 @@ from decmesh.metrics.judging.follow_up import (
     FollowUp,
     FollowUpPolicy,
     LockstepRepeat,
-    can_follow,
     has_c_code,
     is_built_in,
 )
+from decmesh.metrics.judging.repeater import Repeater
 from decmesh.recording.arrays import Recording
 from decmesh.recording.trajectory import Trajectory
 from module_agent.custom.assignments import applied
@@ -39,13 +38,13 @@ BOUND = (
 Repeat = TypeVar("Repeat")
 
 
-class Repeats:
+class Repeats(Repeater):
     """The repeats of one run."""
 
     def __init__(self, scenario: Scenario, code: ScriptCode, *, follow_up: bool | None) -> None:
         is_gate = bool(follow_up or scenario.requirements)
         self._policy = FollowUpPolicy.of(scenario, follows=follow_up is not False, is_gate=is_gate)
-        self._scenario, self._code = scenario, code
+        self._scenario, self._code, self.follows = scenario, code, follow_up is not False
         self._found: list[FollowUp | None] = []
         self._state: CodeState | None = None
         self.is_due = False
@@ -60,27 +59,28 @@ class Repeats:
     ) -> RunAnalysis:
         """Return an analysis that makes these repeats when it needs them."""
         allow, parts = self._scenario.rig.allow, self._code.parts
-        analysis = _Analysis(run, follow_up=self._policy, allow=allow, custom=parts, facts=facts)
-        analysis.repeats = self
-        return analysis
+        return RunAnalysis(
+            run, follow_up=self._policy, allow=allow, custom=parts, facts=facts, repeater=self
+        )
 
-    def follow_up(self, analysis: "_Analysis") -> FollowUp | None:
+    def follow_up(self, simulate: Callable[[], FollowUp | None]) -> FollowUp | None:
         """Return the follow-up; the first call simulates it."""
         if not self._found:
-            may_follow = self._policy is not FollowUpPolicy.NEVER and can_follow(self._scenario)
-            is_needed = may_follow and analysis.follow_up_plan() is not None
-            self._found.append(self.guarded(lambda: self._follow(analysis)) if is_needed else None)
+            self._found.append(self._guarded(lambda: self._or_obstacle(simulate())))
         return self._found[0]
 
-    def _follow(self, analysis: "_Analysis") -> FollowUp | None:
-        found = analysis.unshared_follow_up()
+    def in_lockstep(self, simulate: Callable[[], LockstepRepeat | None]) -> LockstepRepeat | None:
+        """Return the repeat of a realtime run, unless its code has changed."""
+        return self._guarded(simulate)
+
+    def _or_obstacle(self, found: FollowUp | None) -> FollowUp | None:
         is_python = self._policy is FollowUpPolicy.IN_COPY and not has_c_code(self._scenario)
         has_classes = is_python or self._code.classes
         if found is None and has_classes and needs_fresh_process():
             return FollowUp(0.0, obstacle=BOUND)
         return found
 
-    def guarded(self, repeat: Callable[[], Repeat | None]) -> Repeat | None:
+    def _guarded(self, repeat: Callable[[], Repeat | None]) -> Repeat | None:
         """Make a repeat with the assignments of the run, unless its code has changed."""
         if self._state is not None and self._state.has_changed():
             warn_at_caller(CHANGED)
@@ -89,24 +89,3 @@ class Repeats:
         changes = self._code.ignoring_changes() if may_run_here else nullcontext()
         with applied(self._code.assignments), changes:
             return repeat()
-
-
-class _Analysis(RunAnalysis):
-    repeats: Repeats | None = None
-    """None for a leg, which asks the whole robot."""
-
-    @cached_property
-    def follow_up(self) -> FollowUp | None:
-        return self.repeats.follow_up(self) if self.repeats else self.unshared_follow_up()
-
-    def unshared_follow_up(self) -> FollowUp | None:
-        return super().follow_up
-
-    @property
-    def may_follow(self) -> bool:
-        return super().may_follow and self._policy is not FollowUpPolicy.NEVER
-
-    def _repeated_in_lockstep(self) -> LockstepRepeat | None:
-        repeat = super()._repeated_in_lockstep
-        is_needed = self.lockstep_repeat is None and self._policy is FollowUpPolicy.TEST
-        return self.repeats.guarded(repeat) if self.repeats and is_needed else repeat()
