@@ -46,6 +46,8 @@ NOTEBOOK_STEPS = 100
 """Number of times that a notebook's bar is redrawn."""
 ECHO_COLUMNS = len("^C ")
 """Kept free beside a bar: if the echo of Ctrl-C wrapped, the bar would stay on the screen."""
+FIRST_LINE_S, NEXT_LINE_S = 10.0, 30.0
+"""Without a terminal, a long follow-up prints its progress after these times."""
 ERASE_AND_SHOW_CURSOR = "\r\x1b[2K\x1b[?25h"
 
 
@@ -270,6 +272,32 @@ def tick_progress(label: str, scenario: Scenario, ticks: int | None = None) -> I
     """Show a progress bar over a scenario's ticks, or over `ticks` if the run ended early."""
     with progress(label, ticks or scenario.run.ticks, "left") as advance:
         yield TickBar(advance)
+
+
+@contextmanager
+def verdict_progress(scenario: Scenario, ticks: int, *, can_skip: bool = False) -> Iterator[None]:
+    """Show the simulations that judge one run: as a bar, or as occasional lines in a log.
+
+    They take up to `ticks` unless the follow-up is extended. If it `can_skip`, they are a
+    follow-up, and the command has `--no-follow-up`.
+    """
+    label, hint = ("follow-up", "; --no-follow-up skips it") if can_skip else ("verdict", "")
+    if err.is_terminal or _in_notebook():
+        note = f"at most{hint}" if hint else "left at most"  # It must fit into 80 columns.
+        with progress(label, ticks, note, threaded=False) as work, work.local_run(ticks):
+            yield
+        return
+    due_s = monotonic() + FIRST_LINE_S
+
+    def print_if_due() -> None:
+        nonlocal due_s
+        if meter.ticks and monotonic() >= due_s:
+            due_s = monotonic() + NEXT_LINE_S
+            simulated_s = meter.ticks * scenario.run.tick_s
+            err.print_line(f"{label}: {simulated_s:.1f} s simulated so far{hint}")
+
+    with err.pinned(), WorkCount(ticks, print_if_due).local_run(ticks) as meter:
+        yield
 
 
 def _in_notebook() -> bool:

@@ -143,7 +143,7 @@ class WorkCount:
         return meter
 
     @contextmanager
-    def local_run(self, ticks: int) -> Iterator[None]:
+    def local_run(self, ticks: int) -> Iterator[TickMeter]:
         """Count the block as a run of this process and its forks, unless it raises an exception.
 
         Its meter has no file to leave behind. It redraws the bar, because a process with a thread
@@ -160,7 +160,7 @@ class WorkCount:
         meter.redraw = redraw
         self._running[meter] = ticks
         with metered(meter):
-            yield
+            yield meter
         self.end_run(meter, ticks)
 
     def end_run(self, meter: TickMeter | None, ticks: int) -> None:

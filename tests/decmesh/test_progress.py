@@ -3,11 +3,15 @@
 import os
 import pty
 import termios
+import time
 from pathlib import Path
 
 import pytest
 from rich.cells import cell_len
 
+from decmesh import progress as progress_module
+from decmesh.scenario.load import load
+from decmesh.work_count import count_ticks
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import WrappedText, padded_to_wrap
 from tests.screen import Screen, decmesh_screen
@@ -148,3 +152,27 @@ def test_a_follow_up_under_a_bar_cannot_end_the_command(tmp_path: Path) -> None:
     with decmesh_screen(command, columns=200, cwd=tmp_path) as screen:
         assert screen.finish() != 77
     assert "custom code hung or exited" in " ".join(screen.lines)
+
+
+@pytest.mark.parametrize(
+    ("can_skip", "line"),
+    [
+        (True, "follow-up: {} s simulated so far; --no-follow-up skips it"),
+        (False, "verdict: {} s simulated so far"),
+    ],
+)
+def test_a_long_follow_up_prints_lines_into_a_pipe(can_skip, line, monkeypatch, capsys) -> None:
+    now_s = 0.0
+    for module in progress_module, time:
+        monkeypatch.setattr(module, "monotonic", lambda: now_s)
+    with progress_module.verdict_progress(load("paper"), 2000, can_skip=can_skip):
+        for now_s in 9.0, 10.0, 39.0, 40.0:  # noqa: B007 - the clock reads it
+            count_ticks(1000)
+    assert capsys.readouterr().err.splitlines() == [line.format(2.0), line.format(4.0)]
+
+
+@pytest.mark.slow
+def test_the_bar_of_a_follow_up_names_its_option_in_80_columns(tmp_path: Path) -> None:
+    with decmesh_screen("run paper --twin --duration 0.1s", columns=80, cwd=tmp_path) as screen:
+        assert screen.finish() == 0
+    assert b"at most; --no-follow-up skips it" in screen.received
