@@ -1,5 +1,7 @@
 """Spools of earlier rules keep all their frames, and files that chose such rules get one note."""
 
+import ast
+import inspect
 import json
 from importlib.util import find_spec
 from pathlib import Path
@@ -17,6 +19,7 @@ from decmesh.recording.repeats import simulated_again
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.uses import CHECK
+from decmesh.upgrade import earlier_rules
 from decmesh.upgrade.origin import CHANGED_RULES, ENCODER_FIX
 from decmesh.upgrade.scenario_files import EFFECT
 from module_agent.backend import BACKEND_VARIABLE
@@ -56,6 +59,36 @@ def test_only_the_stored_rules_repeat_the_motion(spool):
     current = simulated(with_current_rules(stored.scenario))
     np.testing.assert_allclose(earlier.angles_rad, stored.angles_rad, rtol=0, atol=1e-9)
     assert np.abs(current.angles_rad - stored.angles_rad).max() > 1e-7
+
+
+def test_a_new_run_rejects_a_scenario_with_earlier_rules():
+    with pytest.raises(AssertionError, match="stored_factory"):
+        simulated(read_recording(FOLDER / "version-1.spool").trajectory.scenario)
+
+
+def assigned_attributes(*classes):
+    return {
+        node.attr
+        for each in classes
+        if each.__module__.startswith(("decmesh.", "module_agent."))
+        for node in ast.walk(ast.parse(inspect.getsource(each)))
+        if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store)
+    }
+
+
+def test_the_earlier_rules_assign_only_attributes_that_the_firmware_has():
+    """After a rename in the firmware, mypy would take such an assignment for a new attribute."""
+    own = [
+        each
+        for _, each in inspect.getmembers(earlier_rules, inspect.isclass)
+        if each.__module__ == earlier_rules.__name__
+    ]
+    assert "_calm_s" in assigned_attributes(*own)
+    for each in own:
+        on_self = {
+            name for name in assigned_attributes(each) if f"self.{name}" in inspect.getsource(each)
+        }
+        assert on_self <= assigned_attributes(*each.__mro__[1:]), each
 
 
 @pytest.mark.parametrize("spool", SPOOLS)

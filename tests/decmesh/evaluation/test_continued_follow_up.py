@@ -60,7 +60,7 @@ def outcome(scenario, monkeypatch, *, counts_traffic=True):
         patch.setattr(durations, "FOLLOW_UP_S", 0.5)
         patch.setattr(columns, "RESIDENT_BYTES_MAX", 4096)
         patch.setattr(follow_up_run, "_judged", judge)
-        patch.setattr(follow_up_run, "Simulation", repeat)
+        patch.setattr(follow_up_run, "repeat_simulation", repeat)
         if counts_traffic:
             patch.setattr(Simulation, "skip_traffic", lambda _: None)
         run = evaluate(scenario, Policy(FollowUpPolicy.TEST, raises=True))
