@@ -129,7 +129,9 @@ def _settling_ticks(scenario: Scenario, margin_ticks: int) -> int:
 
 
 def _is_gone(run: Trajectory, plug: PlugTiming, end_tick: int) -> bool:
-    """Return whether the board of a plug was rejected, or has left again before a tick."""
+    """Return whether the board of a plug was rejected, or has left for good before a tick."""
+    if plug.module is None and plug.first_torque_s is not None:
+        return False  # Its successor can complete the recovery.
     board, is_admitted = run.joints.index(plug.joint), False
     for tick, event in run.events:
         if not plug.tick <= tick < end_tick or getattr(event, "board", None) != board:

@@ -123,10 +123,20 @@ def test_the_steps_of_a_trace_neither_change_a_recovery_nor_add_to_its_cost(
     assert len(replayed[-1]) < 50
 
 
-def test_a_board_that_leaves_again_is_no_longer_awaited(tmp_path, monkeypatch):
+def test_a_successor_completes_the_recovery_of_a_board_that_left(tmp_path, monkeypatch):
+    outages = (
+        f'{{at_s={at_s}, do="unplug", joint="hip", duration_s=0.01}}' for at_s in (0.01, 0.04)
+    )
+    source = native_spool("paper", "run.duration_s=0.15", BRAKED, f"event=[{', '.join(outages)}]")
+    last = check_recoveries(source, tmp_path, monkeypatch)
+    assert (last["awaited_tick"], len(entries(last["events"], RECOVERY))) == (None, 2)
+
+
+def test_a_board_that_leaves_during_its_boot_is_no_longer_awaited(tmp_path, monkeypatch):
     first = '{at_s=0.01, do="unplug", joint="hip", duration_s=0.01}'
     outages = f'event=[{first}, {{at_s=0.04, do="unplug", joint="hip"}}]'
-    source = native_spool("paper", "run.duration_s=0.1", BRAKED, outages)
+    boot = "board.hip.clock.start_up_ms=30"
+    source = native_spool("paper", "run.duration_s=0.1", BRAKED, boot, outages)
     *_, last = followed(source, tmp_path, monkeypatch)
     assert last["awaited_tick"] is None
     assert entries(last["events"], PROBLEM) == entries(final_views(source), PROBLEM)

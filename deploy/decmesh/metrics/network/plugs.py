@@ -53,7 +53,7 @@ class PlugTiming(NamedTuple):
     """Why a scheduled module could not be attached; otherwise None."""
     correct_election_s: float | None = None
     """Time until the decision of its first election with agreement and exactly one winner, which is
-    not a stale leader; None if it took part in none."""
+    not a stale leader; None if the joint took part in none. A further outage prolongs it."""
     recovery_parts_ms: RecoveryParts | None = None
     """The [parts](elections.md#recovery) of that time: `boot`, `wait`, `failed_elections` and
     `agreeing_election`. Parts of 0 are omitted. None without a correct election."""
@@ -66,7 +66,9 @@ def plug_timings(run: Trajectory, epochs: Epochs | None) -> list[PlugTiming]:
         if run.start_tick <= plug.tick < run.end_tick:
             torque = _first_torque(run, board, ticks)
             election = _first_vote(run, epochs, board, ticks)
-            correct_s, parts = timed_recovery(run, epochs, plug.tick, ticks, board)
+            # As after a heal, a further outage prolongs the recovery. A module can be replaced.
+            until = range(ticks.start, run.end_tick) if plug.module is None else ticks
+            correct_s, parts = timed_recovery(run, epochs, plug.tick, until, board)
             timings.append(
                 plug._replace(
                     first_torque_s=_since_s(run, plug, torque),
@@ -149,7 +151,7 @@ def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
     modules: dict[int, str | None] = {}
     waiting: dict[int, PlugTiming] = {}
     present: dict[int, tuple[PlugTiming, int]] = {}
-    plug_at = partial(_plug_at, run, modules)
+    plug_at, never = partial(_plug_at, run, modules), range(run.end_tick, run.end_tick)
     for tick, event in _plug_events(run):
         if isinstance(event, Attach):
             name = decode_module(event.module).name
@@ -158,10 +160,10 @@ def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
             modules[event.link] = waiting[event.link].module
         elif isinstance(event, ModuleRejection):
             plug = waiting.pop(event.board, plug_at(tick, event.board))
-            yield event.board, plug._replace(rejected=event.text), range(0)
+            yield event.board, plug._replace(rejected=event.text), never
         elif isinstance(event, Plug | Unplug):
             if event.board in waiting:  # The previously plugged board was never admitted.
-                yield event.board, waiting.pop(event.board), range(0)
+                yield event.board, waiting.pop(event.board), range(tick, tick)
             if isinstance(event, Plug):
                 waiting[event.board] = plug_at(tick, event.board)
         elif isinstance(event, Admission):
@@ -170,7 +172,7 @@ def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
         elif isinstance(event, AnyDeparture) and event.board in present:
             plug, since = present.pop(event.board)
             yield event.board, plug, range(since, tick)
-    yield from ((board, plug, range(0)) for board, plug in waiting.items())
+    yield from ((board, plug, never) for board, plug in waiting.items())
     yield from ((i, plug, range(since, run.end_tick)) for i, (plug, since) in present.items())
 
 

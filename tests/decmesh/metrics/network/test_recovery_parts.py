@@ -8,6 +8,7 @@ import pytest
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.requirements import requirement_results
 from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.text.fault_rows import fault_entries
 from tests.commands import decmesh
 from tests.decmesh.recordings import run
 
@@ -186,3 +187,20 @@ def test_the_commands_lead_to_the_boot_time(command, tmp_path):
     printed = " ".join(decmesh(*command, "paper", *settings, cwd=tmp_path).stdout.split())
     assert VIOLATED in printed
     assert command == ("test",) or "482 ms after its return boot 450 ms, wait for" in printed
+
+
+@pytest.mark.parametrize(("boot_ms", "times_ms"), [(0, [302, 52]), (150, [502, 252])])
+def test_a_bouncing_connector_prolongs_the_recovery(boot_ms, times_ms):
+    """The second unplug comes before the new board's first election, or during its boot."""
+    unplugs = (
+        f'{{at_s={at_s}, do="unplug", joint="hip", duration_s={for_s}}}'
+        for at_s, for_s in ((0.1, 0.1), (0.25, 0.2))
+    )
+    settings = f"board.hip.clock.start_up_ms={boot_ms}", f"event=[{', '.join(unplugs)}]"
+    analysis = RunAnalysis(run("paper", *SLOW_BOOT[:2], *settings))
+    assert [round(1e3 * plug.correct_election_s) for plug in analysis.plugs] == times_ms
+    first = analysis.plugs[0].recovery_parts_ms
+    assert (first.get("boot", 0), sum(first.values())) == (min(boot_ms, 50), times_ms[0])
+    assert analysis.measure("recovery_ms") == times_ms[0]
+    entries, _ = fault_entries(analysis, 5)
+    assert [time for time, _ in entries] == ["0.1 to 0.2 s", "0.25 to 0.45 s"]
