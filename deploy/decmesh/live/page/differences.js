@@ -7,7 +7,7 @@ export function showDifferences({ differences, robots }) {
   const root = document.getElementById("differences");
   root.hidden = !differences.length;
   const count = differences.length === 1 ? "1 setting differs" : `${differences.length} settings differ`;
-  root.querySelector("summary").textContent = `${count}: ${differences.map(([name]) => name).join(", ")}`;
+  root.querySelector("summary").textContent = `${count}: ${[...new Set(differences.map(([name]) => name))].join(", ")}`;
   const addRow = (part, tag, texts) => {
     const row = root.querySelector(part).insertRow();
     for (const text of texts) element(row, tag, "", text);
