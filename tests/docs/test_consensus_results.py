@@ -132,11 +132,11 @@ def test_protocols_and_timers_give_the_tables_of_this_page_and_the_guide(capsys)
     assert measured[4:] == [row[1:] for row in documented_rows(title)]
 
 
-def test_a_cut_chain_gives_the_shares_that_the_guide_states(tmp_path: Path) -> None:
+def test_a_cut_chain_gives_the_documented_shares(tmp_path: Path) -> None:
     command = command_of("A majority above a cut")
     stated = re.search(
         r"leader for (\d+) % of the run, and max-consensus for (\d+) %",
-        section(CHAPTERS / "rounds.md", "Never two leaders"),
+        section(PAGE, "A majority above a cut"),
     )
     for protocol, percent in zip(("quorum", "max-consensus"), stated.groups(), strict=True):
         arguments = shlex.split(command.replace("quorum", protocol))[1:]

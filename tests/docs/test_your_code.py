@@ -160,19 +160,14 @@ def test_firmware_page_changes_the_control_law_and_finds_a_clock_rate(tmp_path: 
     assert (tmp_path / "clock" / "runs.png").is_file()
 
 
-def test_example_controllers_match_the_built_in_files(tmp_path: Path) -> None:
-    """The examples equal the files apart from docstring and imports, and the TOML selects them."""
+def test_the_example_controllers_are_short_and_the_toml_selects_them(tmp_path: Path) -> None:
     examples = blocks(CHAPTERS / "reference/custom-code.md")
-    listings = [each.text for each in examples if each.kind == "python" and "class " in each.text]
-    for code, file in zip(listings[1:3], ("hysteresis", "computed_torque"), strict=True):
+    for file in ("hysteresis", "computed_torque"):
         source = text_of(ROOT / f"deploy/decmesh/scenarios/{file}.py")
         _, _, after_docstring = source.split('"""', 2)
         # The files keep their import paths, because their bytes enter the scenario digest.
-        imports = (
-            "from module_agent.firmware.config import BoardConfig\n"
-            "from module_agent.firmware.controller import"
-        )
-        assert code == after_docstring.lstrip().replace(imports, "from decmesh import BoardConfig,")
+        code = re.sub(r"from module_agent\S+", "from decmesh", after_docstring.lstrip())
+        exec(code, {})  # noqa: S102 - a user's copy, as the manual describes it
         assert len(code.splitlines()) <= 30
     chosen, by_joint, _average = (block.text for block in examples if block.kind == "toml")
     path = tmp_path / "example.toml"

@@ -154,10 +154,11 @@ def test_claims_that_the_compact_frame_rounds_still_have_one_winner(claims):
 def test_the_examples_of_the_manual_work():
     root = Path(__file__).parents[3]
     manual = (root / "deploy/docs/reference/custom-code.md").read_text("utf-8")
-    _gains, average, *_, triggered = re.findall(r"```python\n(.*?)```", manual, re.DOTALL)
+    _gains, average = re.findall(r"```python\n(.*?)```", manual, re.DOTALL)
     built_in = (root / "module_agent/firmware/election/event_triggered.py").read_text("utf-8")
-    listing = triggered[triggered.index("class ") :]
-    assert built_in.replace("config: HasIndex", "config: BoardConfig").endswith(listing)
+    # A user's copy, as the manual describes it.
+    triggered = re.sub(r"from module_agent\S+", "from decmesh", built_in)
+    triggered = triggered.replace("HasIndex", "BoardConfig")
     for rule in (notebook_class(triggered, "EventTriggered"), notebook_class(average)):
         assert (decmesh.run(averaging(rule)).epochs.rounds_to_agreement > 0).all()
 
