@@ -51,7 +51,8 @@ class ExitCode(IntEnum):
     VIOLATED = 24
     """The verdict is FAIL and no other code applies, or a requirement is unconfirmed.
 
-    For `decmesh check`: the robot is unstable, its bus is overloaded, or its elections must fail.
+    For `decmesh check`: the robot is unstable or fails its trial run, its bus is overloaded, or
+    its elections must fail.
     For `decmesh stress`: a claim is refuted, or the robot fails without added faults."""
     INCONCLUSIVE = 25
     """The verdict is INCONCLUSIVE: nothing failed, but the evidence does not suffice for a pass.

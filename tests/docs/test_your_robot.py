@@ -81,6 +81,10 @@ def test_example_scenarios_of_the_reference_load(page: str, tmp_path: Path) -> N
         load(str(path))
 
 
+def test_scenario_example_prints_the_documented_output(tmp_path: Path) -> None:
+    check_session(blocks(CHAPTERS / "reference/scenarios.md")[0], tmp_path)
+
+
 def test_stability_example_prints_the_documented_output(tmp_path: Path) -> None:
     example = next(b for b in blocks(CHAPTERS / "reference/bodies.md") if b.kind == "console")
     check_session(example, tmp_path)
