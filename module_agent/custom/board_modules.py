@@ -4,18 +4,20 @@
    their source, because cached bytecode misses an edit within the same second.
 2. They are in `sys.modules` only while that board's code runs, and the caller's copies are hidden
    for as long. Imports inside functions, `importlib` and `pickle` therefore find the board's copy.
-   `call_boards` keeps the caller's copies hidden from one call to the next.
+   Within `call_boards`, they stay in place after a call, until another board is called.
 3. `sys.path` is private too, so the folder of one project cannot supply a module to the next.
 4. Python, installed libraries and decmesh are shared, and are never executed again.
 5. Each copy gets the values that the calling script has assigned in its own (`assignments`).
 """
 
+import operator
 import os
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from functools import lru_cache
+from dataclasses import dataclass
+from functools import lru_cache, partial
 from importlib import import_module
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from pathlib import Path
@@ -25,13 +27,15 @@ from typing import Any, NamedTuple, TypeVar
 from module_agent.custom.assignments import Assigner
 from module_agent.custom.private_libraries import BoardLibraries
 from module_agent.custom.user_code import is_installed, is_user_code, locations_of
-from module_agent.custom.written_files import WrittenFiles
+from module_agent.custom.written_files import FileRecorder, WrittenFiles, flush_files
 from protocol.process.interpreter import IMPORT_STATE_LOCK
 from protocol.process.os_errors import IN_ENTRY_POINT
 
 T = TypeVar("T")
+Argument = TypeVar("Argument")
 
 _BOARD: "ContextVar[list[BoardModules] | None]" = ContextVar("board", default=None)
+_SESSION: "ContextVar[_Session | None]" = ContextVar("session", default=None)
 ANNOTATION_FUNCTIONS = "__annotate__", "__annotate_func__"
 """From 3.14 on, Python adds these to modules and classes. They are neither user code nor state."""
 
@@ -87,15 +91,108 @@ def _user_names(names: Iterable[str], packages: frozenset[Path]) -> list[str]:
     ]
 
 
+@dataclass(slots=True)
+class _Swap:
+    """The change of the import state for one board. It holds while no module is added."""
+
+    board: "BoardModules"
+    scan: _Scan
+    hidden: dict[str, ModuleType]
+    """The caller's modules that the board must not see."""
+    modules: dict[str, ModuleType]
+    names: set[str]
+    """The board's live set, so it includes the imports of the running call."""
+    search_path: list[str]
+    live_path: list[str]
+    """The copy that becomes `sys.path`."""
+    size: int
+    """The length of `sys.modules` after the swap."""
+
+
+class _Session(FileRecorder):
+    """Consecutive calls of boards' code in one thread, and the finder of their modules.
+
+    They share the lock, the finder and the replaced `open`, which cost several times as much as a
+    simple law.
+    """
+
+    def __init__(self) -> None:
+        self.files = None
+        self.swap: _Swap | None = None
+        """The one that is in place."""
+        self.swaps: dict[BoardModules, _Swap] = {}
+        self.callers_path = sys.path
+
+    @classmethod
+    def run(cls, function: Callable[[], T]) -> T:
+        """Call a function in a new session, and then restore the caller's import state."""
+        with IMPORT_STATE_LOCK:
+            session = cls()
+            token = _SESSION.set(session)
+            try:
+                sys.meta_path.insert(0, session)
+                return session.during(function)
+            finally:
+                try:
+                    session.close()
+                except BaseException:  # A signal must not leave the caller without its modules.
+                    session.close()
+                    raise
+                finally:
+                    _SESSION.reset(token)
+
+    @property
+    def libraries(self) -> BoardLibraries | None:
+        """Those of the board that is in place. `private_libraries` looks for this attribute."""
+        return None if self.swap is None else self.swap.board.libraries
+
+    def enter(self, board: "BoardModules") -> _Swap:
+        """Put a board's modules and search path in place of the present ones."""
+        self.leave()
+        modules, swap = sys.modules, self.swaps.get(board)
+        if swap is None or len(swap.scan.modules) != len(modules):
+            swap = self.swaps[board] = board.new_swap()
+        self.swap = swap
+        for name in swap.hidden:
+            del modules[name]
+        modules.update(swap.modules)
+        sys.path = swap.live_path
+        return swap
+
+    def leave(self) -> None:
+        """Undo `enter`. If a signal interrupts either, this can be called again."""
+        if (swap := self.swap) is not None:
+            modules = sys.modules
+            for name in swap.names:
+                modules.pop(name, None)
+            if swap.hidden:
+                modules.update(swap.hidden)
+            sys.path, self.swap = self.callers_path, None
+
+    def close(self) -> None:
+        """Leave for good. Custom code may have copied the context, so the session stays busy."""
+        self.leave()
+        self.files = {}
+        self.swaps.clear()
+        if self in sys.meta_path:
+            sys.meta_path.remove(self)
+
+    def find_spec(
+        self, name: str, path: Sequence[str] | None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        """Find a module for the board that is in place."""
+        return None if (swap := self.swap) is None else swap.board.find_spec(name, path, target)
+
+
 class BoardModules:
-    """The user's modules of one board. While `call` runs, it is also a finder of modules."""
+    """The user's modules of one board."""
 
     def __init__(self, code: Mapping[str, CodeType] | None = None) -> None:
         """`code` replaces the files of some modules, by name."""
         self.assigner = Assigner()
         self.libraries = BoardLibraries()
         self._code = code or {}
-        self._written = WrittenFiles()
+        self._written: WrittenFiles = {}
         self._modules: dict[str, ModuleType] = {}
         self._names: set[str] = set()
         self._packages: frozenset[Path] = frozenset()
@@ -142,40 +239,50 @@ class BoardModules:
         return self.call(import_module, name)
 
     def call(self, function: Callable[..., T], *arguments: Any) -> T:
-        """Call a function with this board's modules and search path in place."""
-        with IMPORT_STATE_LOCK:
-            modules, path, scan = sys.modules, sys.path, _scan(self._packages)
-            hidden = {
-                name: modules[name] for name in (*scan.user_names, *self._names) if name in modules
-            }
-            search_path = self._path + self._fallback
-            size = len(modules) - len(hidden) + len(self._modules)
-            try:
-                for name in hidden:
-                    del modules[name]
-                modules.update(self._modules)
-                sys.path = search_path.copy()
-                sys.meta_path.insert(0, self)
-                try:
-                    return self._written.call(function, arguments)
-                finally:
-                    if len(modules) != size:
-                        self._adopt_modules(scan)
-                    if sys.path != search_path:
-                        self._adopt_path(search_path, path)
-            finally:
-                try:
-                    self._restore(hidden, path)
-                except BaseException:  # A signal must not leave the caller without its modules.
-                    self._restore(hidden, path)
-                    raise
+        """Call a function with this board's modules and search path in place.
+
+        Then flush all files that the board has opened so far. Raises OSError if that fails.
+        """
+        return self.apply(operator.call, partial(function, *arguments))
+
+    def apply(self, function: Callable[[Argument], T], argument: Argument) -> T:
+        """Like `call`, but faster, for the calls of every tick."""
+        session = _SESSION.get()
+        if session is None or session.files is not None:  # Custom code may run a robot itself.
+            return _Session.run(partial(self.apply, function, argument))
+        swap = session.swap
+        if swap is None or swap.board is not self:
+            swap = session.enter(self)
+        try:
+            session.files = self._written
+            result = function(argument)
+        except BaseException:
+            self._adopt_changes(session, swap)  # The report of the failure may need imports.
+            flush_files(self._written)  # The function's own exception takes precedence.
+            raise
+        finally:
+            session.files = None
+        if len(sys.modules) != swap.size or sys.path != swap.search_path:
+            self._adopt_changes(session, swap)
+        if self._written and (error := flush_files(self._written)) is not None:
+            raise error
+        return result
+
+    def new_swap(self) -> _Swap:
+        """Return the change from the caller's import state to that of this board."""
+        modules, scan, path = sys.modules, _scan(self._packages), self._path + self._fallback
+        hidden = {
+            name: modules[name] for name in (*scan.user_names, *self._names) if name in modules
+        }
+        size = len(modules) - len(hidden) + len(self._modules)
+        return _Swap(self, scan, hidden, self._modules, self._names, path, path.copy(), size)
 
     def find_spec(
         self, name: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
         """Find a module with the other finders; if it is the user's, load it from its source."""
         for finder in sys.meta_path:
-            if isinstance(finder, BoardModules) or not hasattr(finder, "find_spec"):
+            if isinstance(finder, _Session) or not hasattr(finder, "find_spec"):
                 continue
             if (spec := finder.find_spec(name, path, target)) is None:
                 continue
@@ -187,6 +294,15 @@ class BoardModules:
                     spec.loader = SourceOnlyLoader(name, file, self.assigner, self._code.get(name))
             return spec
         return None
+
+    def _adopt_changes(self, session: _Session, swap: _Swap) -> None:
+        """Keep a call's changes of the import state, which outdate its swap."""
+        if len(sys.modules) != swap.size:
+            self._adopt_modules(swap.scan)
+        if sys.path != swap.search_path:
+            self._adopt_path(swap.search_path, session.callers_path)
+        del session.swaps[self]
+        session.leave()
 
     def _adopt_modules(self, before: _Scan) -> None:
         """Keep the user's new modules, including those that were loaded without a finder."""
@@ -200,14 +316,6 @@ class BoardModules:
         callers.extend([entry for entry in added if is_installed(str(entry))])
         self._path, self._fallback = sys.path, []
 
-    def _restore(self, hidden: dict[str, ModuleType], path: list[str]) -> None:
-        for name in self._names:
-            sys.modules.pop(name, None)
-        sys.modules.update(hidden)
-        sys.path = path
-        if self in sys.meta_path:
-            sys.meta_path.remove(self)
-
 
 def call_boards(function: Callable[[], T]) -> T:
     """Call a function that makes many calls of boards' code, and runs none of the caller's.
@@ -219,7 +327,7 @@ def call_boards(function: Callable[[], T]) -> T:
         modules = sys.modules
         hidden = {name: modules[name] for name in _scan(frozenset()).user_names if name in modules}
         if not hidden:
-            return function()
+            return _Session.run(function)
         scans = {packages: _scan(packages) for packages in _SCANS}
         try:
             for name in hidden:
@@ -227,7 +335,7 @@ def call_boards(function: Callable[[], T]) -> T:
             for packages, scan in scans.items():
                 remaining = [name for name in scan.user_names if name not in hidden]
                 _SCANS[packages] = _Scan(modules.copy(), remaining)
-            return function()
+            return _Session.run(function)
         finally:
             modules.update(hidden)  # First, and in one step that no signal can interrupt.
             _SCANS.update(scans)

@@ -47,7 +47,8 @@ class CallCounter:
 
     def end(self) -> None:
         """Publish that no call is running."""
-        self.exit_if_forked()
+        if self._is_fork:
+            self.exit_if_forked()
         self.published.call = 0
 
     @contextmanager

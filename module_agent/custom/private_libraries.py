@@ -30,7 +30,7 @@ class _Handle(int):
 
 
 class BoardLibraries:
-    """The libraries of one board. They apply while their owner is in `sys.meta_path`."""
+    """The libraries of one board. They apply while a finder in `sys.meta_path` has them."""
 
     def __init__(self) -> None:
         self._handles: dict[str, _Handle] = {}

@@ -20,10 +20,10 @@ from typing import Any, TypeVar
 from weakref import ref
 
 T = TypeVar("T")
-_Files = dict[ref[Any], int]
-"""Each file, and the process that opened it."""
-_CALL_FILES: ContextVar[_Files | None] = ContextVar("call_files", default=None)
-"""The files of the call that this thread is running."""
+WrittenFiles = dict[ref[Any], int]
+"""The open files of one board, and the process that opened each. A closed one is forgotten."""
+_RECORDER: "ContextVar[FileRecorder | None]" = ContextVar("file_recorder", default=None)
+"""The recorder of the calls that this thread is running."""
 
 
 class _RecordingOpen:
@@ -38,55 +38,50 @@ class _RecordingOpen:
 
     def __call__(self, *arguments: Any, **options: Any) -> Any:
         file = self.original(*arguments, **options)
-        if (files := _CALL_FILES.get()) is not None and is_buffered_on_disk(file):
+        files = recorder.files if (recorder := _RECORDER.get()) else None
+        if files is not None and is_buffered_on_disk(file):
             files[ref(file, lambda dropped: files.pop(dropped, None))] = os.getpid()
         return file
 
 
-class WrittenFiles:
-    """The open files of one board. A file that its code has closed or dropped is forgotten."""
+class FileRecorder:
+    """Adds each file that this thread opens for writing to the `files` of the running call."""
 
-    def __init__(self) -> None:
-        self._files: _Files = {}
-        self._opens = _RecordingOpen(builtins.open), _RecordingOpen(io.open)
+    files: WrittenFiles | None = None
+    """None between two calls."""
+    _opens = _RecordingOpen(builtins.open), _RecordingOpen(io.open)
 
-    def call(self, function: Callable[..., T], arguments: tuple[Any, ...]) -> T:
-        """Call a function, and then flush all files that it has opened so far. Raises OSError.
-
-        The caller must hold `IMPORT_STATE_LOCK`, as `open` is replaced for the whole process.
-        """
+    def during(self, function: Callable[[], T]) -> T:
+        """Replace `open` for the whole process. The caller must hold `IMPORT_STATE_LOCK`."""
         previous, previous_io, (builtin_open, io_open) = builtins.open, io.open, self._opens
         if builtin_open.original is not previous or io_open.original is not previous_io:
-            self._opens = _RecordingOpen(previous), _RecordingOpen(previous_io)
+            FileRecorder._opens = _RecordingOpen(previous), _RecordingOpen(previous_io)
             builtin_open, io_open = self._opens
-        token = _CALL_FILES.set(self._files)
+        token = _RECORDER.set(self)
         try:
             builtins.open, io.open = builtin_open, io_open
-            result = function(*arguments)
+            return function()
         finally:
-            _CALL_FILES.reset(token)
+            _RECORDER.reset(token)
             if builtins.open is builtin_open:  # Otherwise the code has replaced it for good.
                 builtins.open = previous
             if io.open is io_open:
                 io.open = previous_io
-            error = self._flush() if self._files else None
-        if error is not None:  # The function's own exception takes precedence.
-            raise error
-        return result
 
-    def _flush(self) -> OSError | None:
-        """Flush every file, and return the first error."""
-        first, process = None, os.getpid()
-        for key, opener in self._files.copy().items():
-            if opener == process and (file := key()) is not None:
-                try:
-                    file.flush()
-                except ValueError:  # It was closed or detached.
-                    self._files.pop(key, None)
-                except OSError as error:
-                    error.filename = file.name
-                    first = first or error
-        return first
+
+def flush_files(files: WrittenFiles) -> OSError | None:
+    """Flush every file, and return the first error."""
+    first, process = None, os.getpid()
+    for key, opener in files.copy().items():
+        if opener == process and (file := key()) is not None:
+            try:
+                file.flush()
+            except ValueError:  # It was closed or detached.
+                files.pop(key, None)
+            except OSError as error:
+                error.filename = file.name
+                first = first or error
+    return first
 
 
 def is_buffered_on_disk(file: object) -> bool:

@@ -16,7 +16,7 @@ import pytest
 import decmesh
 from decmesh.launch.native.choice import LOOP_AVAILABLE
 from module_agent.assembly import assemble
-from module_agent.custom.board_modules import call_boards
+from module_agent.custom.board_modules import BoardModules, call_boards
 from module_agent.custom.sandbox import SandboxedController
 from module_agent.firmware.controller import FaultError
 from tests.module_agent.custom_parts import write_source
@@ -84,6 +84,40 @@ def test_each_board_counts_only_its_own_calls(project, form, call):
         assert call(partial(boards[board].torque_nm, None)) == calls[board]
     assert (sys.modules, sys.path, sys.meta_path) == before
     assert [sys.modules[name].calls for name in ("tally", "kit.deep", "loose.tally")] == [1] * 3
+
+
+@pytest.mark.quick_cases(2, 7)
+@pytest.mark.parametrize("form", IMPORTS)
+def test_boards_that_take_turns_within_one_block_keep_their_modules(project, form):
+    boards = [boot(project, *IMPORTS[form]) for _ in range(3)]
+    order = Random(form).choices(range(3), k=40)
+    before = dict(sys.modules), list(sys.path), list(sys.meta_path), open
+    counts = call_boards(lambda: [boards[board].torque_nm(None) for board in order])
+    assert counts == [order[: place + 1].count(board) for place, board in enumerate(order)]
+    assert (sys.modules, sys.path, sys.meta_path, open) == before
+
+
+def test_a_failure_within_a_block_removes_the_boards_modules_at_once(project):
+    board = boot(project, "import tally", "tally.count() / 0")
+
+    def finds_module_after_failure():
+        with pytest.raises(FaultError):
+            board.torque_nm(None)
+        return "tally" in sys.modules
+
+    assert not call_boards(finds_module_after_failure)
+
+
+def test_a_board_that_calls_another_gets_its_modules_back(project):
+    outer, inner = BoardModules(), BoardModules()
+    for board in (outer, inner):
+        board.add_root(project, "tally")
+
+    def count():
+        return importlib.import_module("tally").count()
+
+    counts = call_boards(lambda: outer.call(lambda: [count(), count(), inner.call(count), count()]))
+    assert counts == [1, 2, 1, 3]
 
 
 @pytest.mark.usefixtures("project")

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from module_agent.custom.board_modules import BoardModules
+from module_agent.custom.board_modules import BoardModules, call_boards
 from module_agent.custom.full_disk import full_disk_of_custom_code
 
 OPENERS = {
@@ -33,6 +33,17 @@ def test_a_file_is_flushed_after_a_later_call(tmp_path, opener):
         assert [each.read_text() for each in tmp_path.iterdir()] == ["row"]
     assert board.call(len, "after the close") == 15
     assert (builtins.open, io.open) == originals
+
+
+def test_within_a_block_each_call_flushes_only_the_files_of_its_board(tmp_path):
+    board, own, other = BoardModules(), tmp_path / "own", tmp_path / "other"
+
+    def contents():
+        with board.call(own.open, "w") as log, other.open("w") as callers:
+            board.call(lambda: (log.write("row"), callers.write("row")))
+            return own.read_text(), other.read_text()
+
+    assert call_boards(contents) == ("row", "")
 
 
 def test_a_failing_call_keeps_its_rows_and_its_exception(tmp_path):
