@@ -275,13 +275,13 @@ def tick_progress(label: str, scenario: Scenario, ticks: int | None = None) -> I
 
 
 @contextmanager
-def verdict_progress(scenario: Scenario, ticks: int, *, can_skip: bool = False) -> Iterator[None]:
+def verdict_progress(scenario: Scenario, ticks: int, *, skip_option: str = "") -> Iterator[None]:
     """Show the simulations that judge one run: as a bar, or as occasional lines in a log.
 
-    They take up to `ticks` unless the follow-up is extended. If it `can_skip`, they are a
-    follow-up, and the command has `--no-follow-up`.
+    They take up to `ticks` unless the follow-up is extended. With a `skip_option`, they are a
+    follow-up that this option turns off.
     """
-    label, hint = ("follow-up", "; --no-follow-up skips it") if can_skip else ("verdict", "")
+    label, hint = ("follow-up", f"; {skip_option} skips it") if skip_option else ("verdict", "")
     if err.is_terminal or _in_notebook():
         note = f"at most{hint}" if hint else "left at most"  # It must fit into 80 columns.
         with progress(label, ticks, note, threaded=False) as work, work.local_run(ticks):

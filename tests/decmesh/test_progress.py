@@ -155,17 +155,17 @@ def test_a_follow_up_under_a_bar_cannot_end_the_command(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("can_skip", "line"),
+    ("skip_option", "line"),
     [
-        (True, "follow-up: {} s simulated so far; --no-follow-up skips it"),
-        (False, "verdict: {} s simulated so far"),
+        ("--no-follow-up", "follow-up: {} s simulated so far; --no-follow-up skips it"),
+        ("", "verdict: {} s simulated so far"),
     ],
 )
-def test_a_long_follow_up_prints_lines_into_a_pipe(can_skip, line, monkeypatch, capsys) -> None:
+def test_a_long_follow_up_prints_lines_into_a_pipe(skip_option, line, monkeypatch, capsys) -> None:
     now_s = 0.0
     for module in progress_module, time:
         monkeypatch.setattr(module, "monotonic", lambda: now_s)
-    with progress_module.verdict_progress(load("paper"), 2000, can_skip=can_skip):
+    with progress_module.verdict_progress(load("paper"), 2000, skip_option=skip_option):
         for now_s in 9.0, 10.0, 39.0, 40.0:  # noqa: B007 - the clock reads it
             count_ticks(1000)
     assert capsys.readouterr().err.splitlines() == [line.format(2.0), line.format(4.0)]

@@ -14,6 +14,7 @@ from decmesh.api.assigned import ScriptCode, warn_at_caller
 from decmesh.api.code_state import CodeState
 from decmesh.isolation.fresh_process import needs_fresh_process
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.durations import longest_test_ticks
 from decmesh.metrics.judging.follow_up import (
     FollowUp,
     FollowUpPolicy,
@@ -22,6 +23,7 @@ from decmesh.metrics.judging.follow_up import (
     is_built_in,
 )
 from decmesh.metrics.judging.repeater import Repeater
+from decmesh.progress import verdict_progress
 from decmesh.recording.arrays import Recording
 from decmesh.recording.trajectory import Trajectory
 from module_agent.custom.assignments import applied
@@ -66,7 +68,9 @@ class Repeats(Repeater):
     def follow_up(self, simulate: Callable[[], FollowUp | None]) -> FollowUp | None:
         """Return the follow-up; the first call simulates it."""
         if not self._found:
-            self._found.append(self._guarded(lambda: self._or_obstacle(simulate())))
+            ticks = longest_test_ticks(self._scenario)
+            with verdict_progress(self._scenario, ticks, skip_option="follow_up=False"):
+                self._found.append(self._guarded(lambda: self._or_obstacle(simulate())))
         return self._found[0]
 
     def in_lockstep(self, simulate: Callable[[], LockstepRepeat | None]) -> LockstepRepeat | None:
