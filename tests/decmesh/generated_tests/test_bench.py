@@ -6,8 +6,9 @@ import tomllib
 import pytest
 
 import decmesh
+from decmesh.generated_tests.bench.fault_relations import lossy
 from decmesh.generated_tests.bench.fixture import Fixture
-from decmesh.generated_tests.bench.motion_relations import far, knocks, wind_up
+from decmesh.generated_tests.bench.motion_relations import far, knocks, load, wind_up
 from decmesh.generated_tests.bench.script import Script
 from decmesh.generated_tests.bench.tests import SCRIPTS, bench_joints, checked_test
 from decmesh.generated_tests.control.robot import Robot
@@ -118,6 +119,23 @@ def test_the_load_is_balanced_whatever_the_references(tmp_path, joint, reference
     allowed_nm = 1.1 * fixture.push_nm if hangs else 0.01 * fixture.push_nm
     asked_nm = decmesh.run(tmp_path / "tests" / script.name).ticks.asked_nm
     assert abs(asked_nm[-1, robot.scenario.joints.index(joint)]) <= allowed_nm
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("script", "benched", "expected"),
+    [
+        (knocks, ["ankle", "knee", "hip"], ["hip"]),
+        (knocks, ["knee", "hip"], ["ankle", "hip"]),
+        (lossy, ["ankle", "knee", "hip"], ["ankle", "knee", "hip"]),
+        (load, ["ankle", "knee", "hip"], ["ankle", "knee", "hip"]),
+    ],
+)
+def test_a_locked_law_runs_unless_its_own_bench_covers_it(tmp_path, script, benched, expected):
+    robot = robot_of(tmp_path, 'controller = "design_laws:Pd"')
+    test = checked_test(Fixture(robot, "hip"), SCRIPTS.index(script), benched)
+    boards = test.resolve(robot.written).boards
+    assert [board.joint for board in boards if board.controller] == expected
 
 
 def test_each_kind_of_code_and_each_promise_gets_a_bench(tmp_path):

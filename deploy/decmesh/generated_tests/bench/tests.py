@@ -4,9 +4,11 @@
    about a law, and is left out.
 2. A law that was tuned for the free robot may not hold its load under the locks. The bench then
    cannot judge that joint. Only this check runs the user's code, in a scratch folder.
+3. A locked joint rests, so its Python law only costs time. It gets the built-in one if it has bench
+   tests of its own, except in the scripts whose faults and loads also reach the locked boards.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
@@ -15,13 +17,13 @@ from decmesh.generated_tests.bench.fixture import Fixture
 from decmesh.generated_tests.bench.script import Script
 from decmesh.generated_tests.control.calibration import judged_by_built_in
 from decmesh.generated_tests.control.robot import Robot, custom_joints
-from decmesh.generated_tests.plan import GeneratedFile, Omission
+from decmesh.generated_tests.plan import GeneratedFile, Omission, Settings
 from decmesh.generated_tests.promises import kept_promises
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.custom_repeat import call_again
 from decmesh.metrics.measures.joints import joint_reading
 from decmesh.scenario.requirements import parse_requirement
-from protocol.robot.scenario import Scenario, ScenarioError
+from protocol.robot.scenario import BoardSettings, Scenario, ScenarioError
 
 JOINTS_MAX = 3
 HELD_STEPS = 10
@@ -42,6 +44,14 @@ SCRIPTS: tuple[Callable[[Fixture], Script | None], ...] = (
     motion_relations.peak,
     motion_relations.load,
 )
+WITH_ALL_LAWS = (
+    fault_relations.faults,
+    fault_relations.lossy,
+    fault_relations.garbage,
+    motion_relations.load,
+)
+"""The exceptions of rule 3."""
+LOCKED_LAWS = "These locked joints have their own bench tests, so their laws need not run here."
 
 
 def bench_joints(robot: Robot) -> list[str]:
@@ -88,8 +98,13 @@ def unjudged(fixture: Fixture) -> Omission | None:
     )
 
 
-def checked_test(fixture: Fixture, place: int) -> GeneratedFile | Omission | None:
-    """Return one of the `SCRIPTS` with the user's promises, after rule 1."""
+def checked_test(
+    fixture: Fixture, place: int, benched: Sequence[str] = ()
+) -> GeneratedFile | Omission | None:
+    """Return one of the `SCRIPTS` with the user's promises, after rules 1 and 3.
+
+    `benched` are the joints that get bench tests.
+    """
     if (script := SCRIPTS[place](fixture)) is None:
         return None
     robot, relations = (
@@ -110,7 +125,16 @@ def checked_test(fixture: Fixture, place: int) -> GeneratedFile | Omission | Non
     is_met = [limit.is_met_by(value) for limit, value in evaluated]
     pairs = list(zip(script.limits, is_met, strict=True))
     kept = [limit for limit, met in pairs if met]
-    return script.file(with_code=True)._replace(
+    file = script.file(with_code=True)
+    locked = [] if SCRIPTS[place] in WITH_ALL_LAWS else [j for j in benched if j != fixture.joint]
+    removed = {f"board.{j}.controller": False for j in locked if _has_python_law(robot.boards[j])}
+    return file._replace(
+        settings=[*file.settings, Settings(LOCKED_LAWS, removed)],
         limits=[*kept, *kept_promises(promises, script.own_windows)],
         left_out=[*dict.fromkeys(limit.meaning for limit, met in pairs if not met)],
     )
+
+
+def _has_python_law(board: BoardSettings) -> bool:
+    law = board.controller
+    return law is not None and not (law.is_program or law.spec)

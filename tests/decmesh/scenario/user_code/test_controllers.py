@@ -59,6 +59,25 @@ def classes(folder: Path, *settings: str, lines: str = "") -> tuple[list[str | N
 
 # --- Naming a class ------------------------------------------------------------------------------
 
+
+@pytest.mark.parametrize(
+    "inherited",
+    [
+        'controller = "my_servo:Mine"',
+        'controller = {ankle = "my_servo:Mine", knee = "my_servo:Mine", hip = "my_servo:Mine"}',
+        'board."*".controller = "my_servo:Mine"',
+    ],
+)
+def test_false_removes_an_inherited_controller_and_its_parameters(folder, inherited):
+    classes(folder, lines=inherited)
+    base = 'extends = "mine.toml"\nboard.knee.params = {gain = 1}'
+    (folder / "base.toml").write_text(base)
+    (folder / "test.toml").write_text('extends = "base.toml"\nboard.knee.controller = false')
+    boards = load(str(folder / "test.toml")).boards
+    servos = [board.controller and board.controller.reference for board in boards]
+    assert servos == ["my_servo:Mine", None, "my_servo:Mine"]
+
+
 SERVO_CLASS, RULE_CLASS = "my_servo:Mine", "my_election:Mine"
 
 
