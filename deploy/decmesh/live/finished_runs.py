@@ -71,7 +71,7 @@ def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeV
             analysis.verdicts,
             len(analysis.requirements),
             leaderless=leaderless,
-            is_followed=analysis.is_followed,
+            follow_ups=[analysis.follow_up],
         ),
         headline=headline.format(f"{tick * run.tick_s:.3f} s", fix=divergence_fix(run)),
         cause=cause,

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 
+from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.judgement import Reason, status_for
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.leaderless_text import leaderless_text, with_leaderless
@@ -18,18 +19,23 @@ def verdict_text(
     requirements: int = 0,
     *,
     leaderless: Sequence[Leaderless] = (),
-    is_followed: bool = True,
+    follow_ups: Sequence[FollowUp | None] = (),
     verbose: bool = False,
 ) -> str:
     """Return the status and the `main_reason`, e.g. `FAIL: the body fell at 1.2 s [fall]`."""
     reason = main_reason(reasons, warnings, requirements, leaderless=leaderless, verbose=verbose)
-    return f"{status_for(reasons).name}: {with_scope(reason, reasons, is_followed=is_followed)}"
+    return f"{status_for(reasons).name}: {with_scope(reason, reasons, *follow_ups)}"
 
 
-def with_scope(text: str, reasons: Sequence[Reason], *, is_followed: bool) -> str:
-    """Add that a verdict lacks a follow-up, unless the run has ended in a way that allows none."""
-    has_ended = any(each.category in (Category.FATAL, Category.UNFINISHED) for each in reasons)
-    return text if is_followed or has_ended else f"{text}; {ONLY_THE_RUN}"
+def with_scope(text: str, reasons: Sequence[Reason], *follow_ups: FollowUp | None) -> str:
+    """Add that a verdict lacks a whole follow-up, unless the run has ended so that it has none."""
+    if any(each.category in (Category.FATAL, Category.UNFINISHED) for each in reasons):
+        return text
+    if not all(each and each.simulated_s for each in follow_ups):
+        return f"{text}; {ONLY_THE_RUN}"
+    if short_s := [each.simulated_s for each in follow_ups if each and each.ended_early]:
+        return f"{text}; this covers only {min(short_s):g} s beyond the run"
+    return text
 
 
 def main_reason(

@@ -31,6 +31,7 @@ def test_a_plain_run_passes_after_the_first_stage_and_names_its_limit(tmp_path: 
     assert (status, followed_s) == ("pass", 20.0)
     assert EARLY_NOTE in output
     assert "--strict or a requirement" in output
+    assert "PASS: the robot stood; this covers only 20 s beyond the run" in output
 
 
 @pytest.mark.parametrize("gate", ["--require=fell==0", "--junit=results.xml"])
@@ -39,6 +40,7 @@ def test_a_gate_follows_the_same_run_further(tmp_path: Path, gate: str) -> None:
     assert status == "pass"
     assert followed_s > 20.0
     assert EARLY_NOTE not in output
+    assert "this covers only" not in output
 
 
 def test_a_plain_run_finds_the_fall_that_its_open_fault_causes(tmp_path: Path) -> None:
