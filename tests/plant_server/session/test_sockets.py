@@ -126,7 +126,8 @@ def test_an_ordinary_plug_is_timed():
     subject = decmesh.Robot("hotplug", set=settings)
     subject.step(400)
     (plug,) = subject.result().summary["plugs"]
-    assert list(plug.values()) == ["hip", None, 250, 0.03, 0.052, None, 0.052]
+    parts_ms = {"boot": 20, "wait": 30, "agreeing_election": 2}
+    assert list(plug.values()) == ["hip", None, 250, 0.03, 0.052, None, 0.052, parts_ms]
 
 
 @pytest.mark.parametrize(

@@ -43,7 +43,11 @@ def test_the_result_names_a_partly_healed_loss_once():
 def test_the_report_names_the_loss_once_and_the_hot_plug():
     lossy = run(*CHAIN, f"event=[{LOSS}, {PLUG}]")
     head = opening(analyse_recording(recording(lossy), "run"), several=False)
-    assert (head.faults, head.plugs) == (MERGED, "top (head) at 0.4 s")
+    assert [(time, text.split(";")[0]) for time, text in head.faults] == [
+        ("from 0.1 s", "all links: loss 90 %, on j3-j4 until 0.3 s"),
+        ("at 0.3 s", "j3-j4 healed"),
+        ("at 0.4 s", "top (head) plugged in"),
+    ]
     assert [span[:3] for span in timeline(lossy) if span.label == "loss 90 %"] == [
         ("all links except j3-j4", 100, 600),
         ("j3-j4", 100, 300),
