@@ -114,4 +114,4 @@ def test_only_lasting_faults_are_extended_and_a_drift_keeps_its_follow_up(tmp_pa
         ("holds", None),
         ("holds", 20),
     ]
-    assert any("drift of hip.imu" in note and "without an end" in note for note in result.notes)
+    assert any("drift of hip.imu" in note and "still drifts" in note for note in result.notes)
