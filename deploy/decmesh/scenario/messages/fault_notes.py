@@ -35,8 +35,8 @@ def unfinished_fault_notes(scenario: Scenario) -> Iterator[str]:
         first = EventFormatter.from_scenario(scenario).event(ends[0].command)
         more = f" and {len(ends) - 1:,} more" if len(ends) > 1 else ""
         yield (
-            f"a timed fault outlasts the run of {ticks * tick_s:.10g} s, so its end will not be"
-            f" executed: the event at {ends[0].tick * tick_s:.10g} s ({first}){more}"
+            f"a timed fault outlasts the run of {ticks * tick_s:.10g} s, so only a follow-up can"
+            f" reach its end: the event at {ends[0].tick * tick_s:.10g} s ({first}){more}"
         )
 
 

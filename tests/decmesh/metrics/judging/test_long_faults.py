@@ -5,10 +5,13 @@ import random
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up import FollowUpPolicy, open_faults
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.recording.continuation import continuation
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.work_count import TickMeter, metered
+from protocol.robot.events import Admission
 
 DRIFT = 'do="sensor", joint="hip", sensor="imu", fault="drift", drift_deg_s={}'
 
@@ -41,6 +44,26 @@ def test_a_drift_that_is_harmless_for_20_s_fails_by_its_end():
 def test_a_fault_beyond_the_longest_follow_up_counts_as_permanent():
     analysis = analysed(DRIFT.format(0.02), 400)
     assert (analysis.status, analysis.follow_up.simulated_s) == ("pass", 20.0)
+
+
+@pytest.mark.parametrize(
+    ("outages_s", "boot_s", "absent_until_s"),
+    [
+        ([(0.5, 0.1)], 22, 22.6),
+        ([(0.5, 40)], 45, 85.5),
+        ([(0.5, 5)], 30, 35.5),
+        ([(0.2, 0.1), (0.5, 3)], 25, 28.5),
+        ([(0.5, 0.4)], 0.5, 1.4),
+    ],
+)
+def test_an_outage_is_followed_until_after_the_boot(outages_s, boot_s, absent_until_s):
+    events = (f'{{at_s={at}, do="unplug", joint="hip", duration_s={s}}}' for at, s in outages_s)
+    settings = [f"event=[{', '.join(events)}]", f"board.hip.clock.start_up_ms={1000 * boot_s}"]
+    run = simulated(load("paper", ["run.duration_s=1", "unattended.how=braked", *settings]))
+    (outage,) = open_faults(RunMetrics(run), {}, is_followed=True)
+    longer = simulated(continuation(run, {}, outage.decided_tick))
+    admissions = [tick for tick, event in longer.events if isinstance(event, Admission)]
+    assert outage.fault.end_tick == admissions[-1] == round(1000 * absent_until_s)
 
 
 def test_the_progress_expects_the_whole_fault():
