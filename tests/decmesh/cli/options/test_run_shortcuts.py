@@ -173,8 +173,10 @@ def test_an_option_that_weakens_a_test_is_rejected(event, options, is_weakened, 
     file.write_text(f'extends = "paper"\n{require}\n[[event]]\nat_s = 1\n{event}\n')
     arguments = for_run, str(file), parse_shortcuts(*options), []
     if is_weakened:
-        with pytest.raises(typer.BadParameter, match="a pass would prove too little"):
+        with pytest.raises(typer.BadParameter, match="a pass would prove too little") as error:
             load_with_shortcuts(*arguments, is_test=not require)
+        if remedy := re.search(r"lower --set (\S+)", str(error.value)):
+            assert load_with_shortcuts(for_run, str(file), [], [remedy[1]]).scenario.link_faults
     else:
         scenario = load_with_shortcuts(*arguments, is_test=not require).scenario
         assert scenario.events or scenario.leader_events
