@@ -50,7 +50,7 @@ def deploy(
     from protocol.process.scenario_loader import is_resolved
 
     prepared = prepare(scenario, settings or [], CONVERT)
-    check_c_params(prepared.scenario)
+    log_notes(check_c_params(prepared.scenario))
     log_notes(prepared.notes)
     loaded = prepared.scenario
     placed = parts.with_named_hosts(loaded)

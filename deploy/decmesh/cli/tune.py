@@ -135,7 +135,7 @@ def _read_tunable(name: str, settings: list[str]) -> "tuple[WrittenScenario, Sce
         raise ScenarioError(f"{name}: a resolved scenario cannot be tuned; use its TOML file")
     prepared = prepare(name, settings, TUNE)
     scenario = prepared.scenario
-    check_c_params(scenario)
+    log_notes(check_c_params(scenario))
     if scenario.realtime is not None:
         options = set_options(lockstep_overrides(scenario.rig.transport))
         line = f"{name}: tuning does not support realtime mode; add {options}"

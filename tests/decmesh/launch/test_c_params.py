@@ -58,3 +58,21 @@ def test_each_command_that_starts_the_code_rejects_it(tmp_path, command):
     )
     done = decmesh(*command.split(), cwd=tmp_path, timeout_s=60)
     assert (done.returncode, "'Torque_Scale'" in done.stderr) == (ExitCode.BAD_INPUT, True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "command",
+    ["deploy robot.toml --to hosts", "measure posture robot.toml --sines 1 --cycles 2"],
+)
+def test_a_parameter_without_a_near_match_gets_one_note(tmp_path, command):
+    (tmp_path / "law.c").write_text(
+        '#include "decmesh_servo.h"\n'
+        "float f(const decmesh_config *config, const decmesh_servo_input *seen) {\n"
+        '  return -decmesh_param(config, "gain", 90) * seen->error_rad;\n}\n'
+    )
+    (tmp_path / "robot.toml").write_text(
+        'extends = "tilt"\ncontroller = { knee = "law.c:f" }\nparams.other = 0.1'
+    )
+    done = decmesh(*command.split(), cwd=tmp_path, timeout_s=120)
+    assert done.stderr.count("params.other does not occur") == 1
