@@ -98,11 +98,20 @@ def test_a_given_delay_is_kept_and_gets_a_matching_tick(delay_ms, tick_ms, tmp_p
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("delay_ms", "parts"), [(4, PARTS), (8, ["ideal"])])
+@pytest.mark.parametrize(("delay_ms", "parts"), [(4, PARTS), (7, ["ideal"])])
 def test_a_long_delay_gets_softer_gains_or_gains_for_ideal_parts(delay_ms, parts, tmp_path):
     resolved = loaded(standing_robot(chain(LIGHT_LEGS), delay_ms), tmp_path)
     for each in parts:
         assert_stands_within_limits(with_parts(resolved, each))
+
+
+@pytest.mark.slow
+def test_gains_at_the_limit_of_the_delay_stand_but_their_transient_chatters(tmp_path):
+    robot = standing_robot(chain(LIGHT_LEGS), 8)
+    verdict = verdict_on(with_parts(loaded(robot, tmp_path), "ideal"), 1.5)
+    (problem,) = verdict.problems
+    assert (verdict.stable_with_elections, "j2 chatters" in problem) == (True, True)
+    assert "no gains were found" in robot.notes[-1]
 
 
 @pytest.mark.parametrize("delay_ms", [0, 0.1, 3.14, 1e6])
