@@ -21,7 +21,7 @@ def cut_at_end(cut_s, robot="paper", link="knee-hip"):
     return load(robot, ["run.duration_s=0.5", cut, "require=['leader_max_ms <= 250']"])
 
 
-@pytest.mark.parametrize(("cut_s", "value_ms"), [(0.2, 202.0), (0.3, 302.0), (100, inf)])
+@pytest.mark.parametrize(("cut_s", "value_ms"), [(0.2, 202.0), (0.3, 302.0), (400, inf)])
 def test_the_first_correct_decision_after_the_end_decides(cut_s, value_ms):
     scenario = cut_at_end(cut_s)
     run = simulated(scenario)

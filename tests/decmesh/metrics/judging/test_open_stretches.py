@@ -69,10 +69,13 @@ def test_a_permanent_overlap_confirms_no_limit(policy):
 
 
 @slow
-def test_a_longer_run_decides_a_cut_that_outlasts_the_follow_up():
-    short, long = (chain(cut(0.55, 22), duration_s=end_s) for end_s in (1, 4))
+@pytest.mark.parametrize(
+    ("cut_s", "expected"), [(22, ["pass", "pass"]), (302, ["inconclusive", "fail"])]
+)
+def test_a_longer_run_decides_a_cut_that_outlasts_the_follow_up(cut_s, expected):
+    short, long = (chain(cut(0.55, cut_s), duration_s=end_s) for end_s in (1, 4))
     statuses = [result_of(run, FollowUpPolicy.TEST).status for run in (short, long)]
-    assert statuses == ["inconclusive", "pass"]
+    assert statuses == expected
 
 
 @slow
