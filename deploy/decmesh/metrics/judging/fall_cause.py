@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 
 from decmesh.metrics.injected.fault_log import listed_faults
-from decmesh.metrics.injected.faults import CAUSES_MAX, Fault, fault_list
+from decmesh.metrics.injected.faults import CAUSES_MAX, Fault, fault_list, outages
 from decmesh.metrics.judging.long_outages import long_outages
 from decmesh.metrics.posture.collapse import Collapse, describe_collapse
 from decmesh.recording.trajectory import Trajectory
@@ -34,20 +34,29 @@ def collapse_cause(run: Trajectory, collapse: Collapse) -> str:
         for fault in listed_faults(run, long_outages(run, collapse.tick))
         if fault.first_tick <= collapse.tick <= fault.end_tick + RECENT_S / run.tick_s
     ]
-    modes = {board.joint: board.unattended.how for board in run.scenario.boards}
-    absent = {
-        fault: UndrivenJoint(joint, fault.first_tick, modes[joint], has_board=False)
-        for fault in recent
-        if (joint := fault.absent_joint) and collapse.tick < fault.end_tick
-    }
+    absent = _absent(run, recent, collapse.tick)
     others = [fault for fault in recent if fault not in absent]
     return "; ".join([describe_collapse(collapse), *_clauses(run, absent.values(), others)])
 
 
 def later_fall_causes(run: Trajectory) -> tuple[str, ...]:
-    """Name the joints that neither a board nor a brake held when the follow-up began."""
-    loose = (joint for joint in run.undriven if joint.how != "braked")
+    """Name the joints that neither a board nor a brake held when the follow-up began.
+
+    A test of external programs judges an excerpt, which has outages but no final state.
+    """
+    undriven = run.undriven or _absent(run, outages(run), run.end_tick - 1).values()
+    loose = (joint for joint in undriven if joint.how != "braked")
     return tuple(f"when the run ended, {text}" for text in undriven_clauses(loose, run.tick_s))
+
+
+def _absent(run: Trajectory, faults: Iterable[Fault], tick: int) -> dict[Fault, UndrivenJoint]:
+    """Return the joint of each outage that lasts beyond a tick."""
+    modes = {board.joint: board.unattended.how for board in run.scenario.boards}
+    return {
+        fault: UndrivenJoint(joint, fault.first_tick, modes[joint], has_board=False)
+        for fault in faults
+        if (joint := fault.absent_joint) and tick < fault.end_tick
+    }
 
 
 def _clauses(run: Trajectory, undriven: Iterable[UndrivenJoint], faults: list[Fault]) -> list[str]:
