@@ -2,9 +2,10 @@
 
 import sys
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from importlib import import_module
 from inspect import unwrap
-from types import FunctionType, ModuleType
+from types import FunctionType, LazyImportType, ModuleType
 from typing import Any
 
 from decmesh.studies.consensus.exact.snapshot import Snapshot, is_users
@@ -26,6 +27,8 @@ class RuleModules:
         self.cls: type = load(source, self.modules)
         for name in imports:
             self.modules.call(import_module, name)
+        while self.modules.call(self._resolve_lazy_imports):
+            pass
         self._namespaces = self.modules.call(self._find_namespaces)
         self.names = frozenset(self._namespaces)
         """The names of the user's modules."""
@@ -66,6 +69,16 @@ class RuleModules:
             for name, value in list(namespace.items()):
                 if name not in _SET_BY_PYTHON:
                     yield module, name, value
+
+    def _resolve_lazy_imports(self) -> bool:
+        """Return whether there were any. Later, their first use would look like a new state."""
+        has_resolved = False
+        for namespace in self._find_namespaces().values():
+            for name, value in list(namespace.items()):
+                if type(value) is LazyImportType:
+                    with suppress(ImportError):  # The rule may never use it.
+                        namespace[name], has_resolved = value.resolve(), True
+        return has_resolved
 
     def _find_namespaces(self) -> dict[str, dict[str, Any]]:
         namespaces = [vars(module) for module in sys.modules.values() if type(module) is ModuleType]

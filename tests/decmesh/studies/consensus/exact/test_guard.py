@@ -273,6 +273,7 @@ def test_state_that_no_vote_shows_is_kept_apart(name):
 
 
 ORDINARY = {
+    "lazy import": rule(top="lazy import colorsys", step="colorsys.rgb_to_hsv(0, 0, 0)"),
     "logger": rule(
         "LOG = logging.getLogger('rule')",
         init="self.log = logging.LoggerAdapter(LOG, {})",
