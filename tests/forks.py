@@ -192,7 +192,7 @@ def _is_lockstep(arguments):
     try:
         file = Path(arguments[arguments.index("--scenario") + 1])
         return file.is_file() and json.loads(file.read_bytes()).get("realtime") is None
-    except (AttributeError, IndexError, OSError, ValueError):
+    except AttributeError, IndexError, OSError, ValueError:
         return False
 
 

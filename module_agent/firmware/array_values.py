@@ -37,7 +37,7 @@ def _shape(value: Any) -> tuple[int, ...] | None:
         if hasattr(value, "shape"):
             return tuple(map(int, value.shape))
         return memoryview(value).shape or None
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
 
 

@@ -109,7 +109,7 @@ class Compilation(NamedTuple):
         """Whether a unit is C++."""
         return any(unit.endswith(CXX_SUFFIXES) for unit in self.units)
 
-    def by_language(self) -> list["Compilation"]:
+    def by_language(self) -> list[Compilation]:
         """Split the units into C with assembly, and C++ with its flags. Neither part is empty."""
         cxx = tuple(unit for unit in self.units if unit.endswith(CXX_SUFFIXES))
         others = tuple(unit for unit in self.units if unit not in cxx)
@@ -120,7 +120,7 @@ class Compilation(NamedTuple):
 
     def make(
         self, output: Path, assembler: Sequence[str] = (), linker: Sequence[str] = ()
-    ) -> "subprocess.CompletedProcess[bytes]":
+    ) -> subprocess.CompletedProcess[bytes]:
         """Compile and link into a scratch folder, up to the first error. Raises `McuError`."""
         inputs, stdout, stderr = list(self.units), b"", b""
         for index, unit in enumerate(self.units):
@@ -147,7 +147,7 @@ class Compilation(NamedTuple):
 
     def run(
         self, arguments: Sequence[str], scratch: Path | None = None
-    ) -> "subprocess.CompletedProcess[bytes]":
+    ) -> subprocess.CompletedProcess[bytes]:
         """Run the compiler with its flags. Temporary files go to `scratch`. Raises `McuError`."""
         environment = {**os.environ, "LC_ALL": "C", "PWD": str(self.folder.resolve())}
         environment |= {} if scratch is None else {"TMPDIR": str(scratch)}
@@ -159,7 +159,7 @@ class Compilation(NamedTuple):
             line = f"cannot run {self.compiler[0]} in {self.folder}: {error.strerror}"
             raise McuError(f"{line}; correct the path or reinstall the compiler") from None
 
-    def warnings(self, result: "subprocess.CompletedProcess[bytes]") -> str:
+    def warnings(self, result: subprocess.CompletedProcess[bytes]) -> str:
         """Return the messages of a successful build.
 
         Raises OSError if the tools could not write, and otherwise `McuError` for a failed build.

@@ -53,7 +53,7 @@ class BuildLimitError(McuError):
 
 def run_limited(
     command: Sequence[str], folder: Path, environment: Mapping[str, str]
-) -> "subprocess.CompletedProcess[bytes]":
+) -> subprocess.CompletedProcess[bytes]:
     """Run a compiler to its end, or to an include cycle. Raises `BuildLimitError` or OSError."""
     script = "".join(_limit_commands()) + SHELL_SCRIPT
     with subprocess.Popen(
@@ -95,7 +95,7 @@ def _lowest(kind: int, limit: int) -> int:
     return limit if current == resource.RLIM_INFINITY else min(current, limit)
 
 
-def _output(shell: "subprocess.Popen[bytes]") -> tuple[bytes, bytes]:
+def _output(shell: subprocess.Popen[bytes]) -> tuple[bytes, bytes]:
     """Read both streams to their end, or to an include cycle. Raises `BuildLimitError`."""
     assert shell.stdout is not None
     assert shell.stderr is not None

@@ -45,7 +45,7 @@ class Placement(NamedTuple):
         forward_m, left_m, up_m = self.translation_m
         return turned[1] + forward_m, turned[2] + left_m, turned[3] + up_m
 
-    def below(self, hinge: Hinge, angle_rad: float) -> "Placement":
+    def below(self, hinge: Hinge, angle_rad: float) -> Placement:
         """Return the placement of the part below a hinge, given this one of the part above."""
         half_rad = -0.5 * angle_rad if isfinite(angle_rad) else nan
         x, y, z = (sin(half_rad) * value for value in hinge.axis)

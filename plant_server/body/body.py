@@ -169,7 +169,7 @@ class Body:
         try:
             after, impulses = self._solve_impact()
             changes = [v - u for v, u in zip(after, before, strict=True)]
-        except (ValueError, ArithmeticError):
+        except ValueError, ArithmeticError:
             self._set_diverged()
             return 0.0
         self.rates_rad_s = after
@@ -213,7 +213,7 @@ class Body:
             for _ in range(self.substeps):
                 self._runge_kutta(step_s)
             self._energy.add(self._work_j(before_rad, support_before))
-        except (ValueError, ArithmeticError):  # The state overflowed within the step.
+        except ValueError, ArithmeticError:  # The state overflowed within the step.
             self._set_diverged()
         self._ticks += 1
         self._update_termination()

@@ -16,7 +16,7 @@ def profiler_paused() -> Iterator[None]:
     try:
         binding = ctypes.CDLL(sys.modules["mujoco._functions"].__file__)
         callback = ctypes.c_void_p.in_dll(binding, "mjcb_time")
-    except (KeyError, OSError, ValueError):
+    except KeyError, OSError, ValueError:
         callback = ctypes.c_void_p()
     clock, callback.value = callback.value, None
     try:

@@ -45,12 +45,12 @@ class Support(NamedTuple):
     translation_m_s2: float = 0.0
     translation_m_s3: float = 0.0
 
-    def ahead(self, time_s: float) -> "Support":
+    def ahead(self, time_s: float) -> Support:
         """Return the state after `time_s`."""
         tilt, translation = self[:4], self[4:]
         return Support(*_advance_cubic(*tilt, time_s), *_advance_cubic(*translation, time_s))
 
-    def towards(self, other: "Support", time_s: float) -> "Support":
+    def towards(self, other: Support, time_s: float) -> Support:
         """Return this state with the cubics that reach the position and rate of `other`."""
         return Support(
             self.tilt_rad,
@@ -67,7 +67,7 @@ class Support(NamedTuple):
             ),
         )
 
-    def with_state_of(self, other: "Support") -> "Support":
+    def with_state_of(self, other: Support) -> Support:
         """Return the position and rate of `other` with this state's higher derivatives."""
         return Support(*other[:2], *self[2:4], *other[4:6], *self[6:])
 

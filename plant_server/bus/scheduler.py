@@ -209,7 +209,7 @@ def time_slots(
 
 def _arbiters(
     bus: BusSettings, index: int, links: Mapping[Link, int], tick_ns: int, start_ns: int
-) -> list["_Arbiter"]:
+) -> list[_Arbiter]:
     """Return the arbiter of a line with priorities, or one for each of its time slots."""
     if bus.arbitration == "priority":
         return [_Arbiter(bus, index, links, _starting_at(start_ns, background_frames(bus)))]

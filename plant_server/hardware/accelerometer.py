@@ -19,5 +19,5 @@ def specific_force_m_s2(body: SimulatedBody, segment: int, at_m: float) -> tuple
     """
     try:
         return body.specific_force_m_s2(segment, at_m)
-    except (ValueError, ArithmeticError):
+    except ValueError, ArithmeticError:
         return nan, nan

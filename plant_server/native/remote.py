@@ -86,7 +86,7 @@ class Remote(NamedTuple):
     """The boards of a block, in the order of `take_remote` in C."""
 
     gatherer: object
-    tables: tuple[bytearray, "array[int]", "array[int]", "array[int]"]
+    tables: tuple[bytearray, array[int], array[int], array[int]]
     """The rules, the incarnations, the order of the boards, and the wall times of each tick."""
     senders: list[Callable[[bytes], None]]
     observations: list[bytes]

@@ -205,7 +205,7 @@ class HostMonitor:
         try:
             pids, local_boards = self._processes.find()
             cores = cpu_times.core_times()
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
         processes = cpu_times.process_times(pids)
         if os.getpid() not in processes:

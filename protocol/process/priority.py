@@ -86,7 +86,7 @@ def has_priority(pid: int = 0) -> bool:
     """Return whether a process has realtime priority; by default the calling thread."""
     try:
         return os.sched_getscheduler(pid) in (os.SCHED_FIFO, os.SCHED_RR)
-    except (OSError, AttributeError):
+    except OSError, AttributeError:
         return False
 
 

@@ -87,7 +87,7 @@ class EscapedText(io.TextIOWrapper):
         return len(text)
 
     @property
-    def rich_proxied_file(self) -> "Unescaped":
+    def rich_proxied_file(self) -> Unescaped:
         """The stream for `rich`, which looks up this name and writes control sequences."""
         return Unescaped(self)
 

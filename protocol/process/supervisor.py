@@ -98,7 +98,7 @@ def _parent_of(pid: str) -> int | None:
     try:
         with open(f"/proc/{pid}/stat", "rb") as file:  # noqa: PTH123 - as above
             return int(file.read().rpartition(b")")[2].split()[1])
-    except (OSError, IndexError):
+    except OSError, IndexError:
         return None
 
 

@@ -135,7 +135,7 @@ def decode_frame_order(payload: bytes, links: int) -> FrameOrder | None:
     """Decode a `FrameOrder` for a board with so many links; None if it is not a valid one."""
     try:
         order: FrameOrder = _frame_order.decode(payload)
-    except (DecodeError, UnicodeDecodeError):
+    except DecodeError, UnicodeDecodeError:
         return None
     entries = order.delivered
     return None if len(entries) % 3 or (entries and max(entries[::3]) >= links) else order

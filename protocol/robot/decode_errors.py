@@ -58,7 +58,7 @@ def json_problem(error: Exception, payload: str | bytes) -> str:
         return f"invalid JSON in line {syntax.lineno}, column {syntax.colno}"
     except UnicodeError:
         return "invalid JSON: the text is not UTF-8"
-    except (ValueError, RecursionError):  # A number or the nesting exceeds a limit of Python.
+    except ValueError, RecursionError:  # A number or the nesting exceeds a limit of Python.
         data = _UNKNOWN
     path, reason = decode_problem(error, data)
     return f"{'.'.join(path)}: {reason}" if path else reason
@@ -83,7 +83,7 @@ def _shown(value: object) -> str:
         return json.dumps(value)
     try:
         return "a value" if value is _UNKNOWN else _shortened(repr(value))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return "a value"
 
 

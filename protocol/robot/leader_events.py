@@ -55,7 +55,7 @@ class LeaderCommand(Struct, frozen=True, array_like=True, forbid_unknown_fields=
         return self.number != 0 and isinstance(self.command, Plug)
 
     @property
-    def end(self) -> "LeaderCommand":
+    def end(self) -> LeaderCommand:
         """The command that ends this one, if it is a timed unplug or link fault."""
         if isinstance(self.command, Cables):
             return replace(self, command=replace(self.command, is_end=True))

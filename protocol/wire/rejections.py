@@ -39,7 +39,7 @@ class Rejection(NamedTuple):
     """One printable line that fits into a frame."""
 
     @classmethod
-    def of(cls, reason: Reason, text: str) -> "Rejection":
+    def of(cls, reason: Reason, text: str) -> Rejection:
         """Create a rejection from a text that may come from a peer."""
         line = "".join(each if each.isprintable() else ascii(each)[1:-1] for each in text)
         return cls(reason, truncate_text(line, DETAIL_BYTES_MAX))

@@ -13,7 +13,7 @@ class Spread(NamedTuple):
     high: float
     repeats: int
 
-    def is_disjoint(self, other: "Spread") -> bool:
+    def is_disjoint(self, other: Spread) -> bool:
         """Return whether the two ranges do not overlap."""
         return self.high < other.low or other.high < self.low
 

@@ -86,5 +86,5 @@ def poll_page(log: Path) -> None:
 if __name__ == "__main__":
     try:
         poll_page(Path(sys.argv[1]))
-    except (OSError, HTTPException):
+    except OSError, HTTPException:
         sys.exit()  # The server exits with the run.

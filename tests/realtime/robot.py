@@ -186,7 +186,7 @@ class RealtimeRobot:
         starts = node.cycle.next_ns is None
         try:
             node.cycle.observe(payload, node.local_ns(self.now_ns))
-        except (RepeatedObservationError, ProtocolError):
+        except RepeatedObservationError, ProtocolError:
             return
         if starts:
             self._sleep(board, node)

@@ -215,7 +215,7 @@ class Robot:
             self._send(firmware, actuation.links, drop=self.noise.quiet)
             try:
                 firmware.decode_next(frozen.eviction_notice)
-            except (ReplacedError, ProtocolError):
+            except ReplacedError, ProtocolError:
                 continue
             raise InvariantError("S2 a board that was replaced stops", f"{board} continues")
         self.frozen_boards = still_frozen

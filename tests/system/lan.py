@@ -197,7 +197,7 @@ class Lan(Rig):
         assert result.returncode == 0 or partly, result.stdout + result.stderr
 
     @contextmanager
-    def running(self) -> Iterator["Lan"]:
+    def running(self) -> Iterator[Lan]:
         """Add the logs to a failure, and remove all hosts and processes at the end."""
         try:
             yield self

@@ -195,7 +195,7 @@ def test_a_killed_strict_run_keeps_its_options(project, mode):
     def has_ticks():
         try:
             return any(record.tick > 0 for record in read_spool(spool).ticks)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return False
 
     with psutil.Popen(

@@ -101,7 +101,7 @@ class RunningTool:
         eventually(lambda: self.read()._is_ready or self.process.poll() is not None)
         assert self._is_ready, f"{self.tool} has ended"
 
-    def read(self) -> "RunningTool":
+    def read(self) -> RunningTool:
         """Take in the lines that the tool has printed since the last call."""
         *lines, self._partial_line = (self._partial_line + self._log.read()).split("\n")
         for line in lines:

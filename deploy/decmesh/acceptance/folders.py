@@ -57,7 +57,7 @@ def scenario_names(name: str, on_note: Callable[[str], object]) -> list[str]:
 def _is_folder(path: Path) -> bool:
     try:
         return path.is_dir()
-    except (OSError, ValueError):  # Loading it as a file reports the error.
+    except OSError, ValueError:  # Loading it as a file reports the error.
         return False
 
 
@@ -81,7 +81,7 @@ def _is_scenario(file: Path, *, is_base: bool) -> bool:
         return False
     try:
         tables = read_toml(file) if file.is_file() else None
-    except (ScenarioError, OSError, ValueError):
+    except ScenarioError, OSError, ValueError:
         tables = None
     if tables is None:  # Loading it reports the error.
         return True

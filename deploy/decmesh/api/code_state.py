@@ -46,7 +46,7 @@ class CodeState:
     def _is_named(self, module: str) -> bool:
         return module.partition(".")[0] in self._words and module.rpartition(".")[2] in self._words
 
-    def _read(self, reach: "_Reach") -> list[object]:
+    def _read(self, reach: _Reach) -> list[object]:
         variables = {name: value for name, value in os.environ.items() if name in self._words}
         settings = library_values(self._libraries)
         state: list[object] = [reach.text, reach.attributes, settings, variables]

@@ -48,7 +48,7 @@ class Servos(NamedTuple):
     """K_p/(m g h) of each joint."""
 
     @classmethod
-    def undamped(cls, delay_ms: float, joints: int) -> "Servos":
+    def undamped(cls, delay_ms: float, joints: int) -> Servos:
         """Return placeholder gains, with which a body can be resolved."""
         return cls(delay_ms, (0.0,) * joints, (1.0,) * joints)
 

@@ -247,7 +247,7 @@ def processes() -> Check:
     """Check for orphaned board and plant processes."""
     try:
         orphans = list(_orphans({rig["pid"] for rig in rigs.running()}))
-    except (OSError, IndexError):  # psutil assumes that at least one process is listed.
+    except OSError, IndexError:  # psutil assumes that at least one process is listed.
         return Check("processes", "mind", "unknown", "mount /proc")
     if not orphans:
         return Check("processes", "ok", "no orphaned processes")

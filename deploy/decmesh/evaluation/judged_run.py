@@ -74,7 +74,7 @@ class JudgedRun(Struct, frozen=True, omit_defaults=True):
     """In a longer run of a trial, the upper limits on an overlap or a gap that has no end."""
     without_failover: tuple[str, ...] = ()
     """The requirements on a fail-over time that is 0 because no leader was lost."""
-    longer: "JudgedRun | None" = None
+    longer: JudgedRun | None = None
     """The next longer run of a trial, if it needed one."""
 
     @classmethod

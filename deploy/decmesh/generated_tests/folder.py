@@ -162,7 +162,7 @@ def _origin(file: Path, folder: Path) -> _Origin | None:
     """Return None for a file that is not generated."""
     try:
         text = read_text(file, FILE_BYTES_MAX) if file.is_file() else ""
-    except (OSError, TextFileError):
+    except OSError, TextFileError:
         return None
     if (stamp := _STAMP.match(text)) is None:
         return None

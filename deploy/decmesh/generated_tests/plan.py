@@ -52,7 +52,7 @@ class GeneratedFile(NamedTuple):
     settings: Sequence[Settings]
     limits: Sequence[Limit] = ()
     events: Sequence[Events] = ()
-    base: "GeneratedFile | None" = None
+    base: GeneratedFile | None = None
     """The file that it extends; None for the user's scenario."""
     left_out: Sequence[str] = ()
     """The steps and relations that the built-in law fails on this robot, or passes narrowly."""

@@ -84,7 +84,7 @@ class CustomCode:
         self._add(destination, file)
         try:
             nodes = list(ast.walk(ast.parse(self.files[destination])))
-        except (SyntaxError, ValueError):
+        except SyntaxError, ValueError:
             self.warnings.append(f"{file} is not valid Python source; its imports are not included")
             return
         package = module if file.stem == "__init__" else module.rpartition(".")[0]

@@ -37,11 +37,11 @@ class Steps(NamedTuple):
         """Whether each value was recorded, but is non-finite or too large for an axis."""
         return self.is_set & ~self.on_scale
 
-    def at(self, rows: Integers | slice) -> "Steps":
+    def at(self, rows: Integers | slice) -> Steps:
         """Return some of the samples."""
         return Steps(self.ticks[rows], self.values[rows], self.is_set[rows])
 
-    def decimated(self, bin_ticks: int) -> "Steps":
+    def decimated(self, bin_ticks: int) -> Steps:
         """Return at most nine samples per bin. Bins start at multiples of `bin_ticks`."""
         if not (count := len(self.ticks)):
             return self
@@ -57,7 +57,7 @@ class Steps(NamedTuple):
         interruptions = np.flatnonzero(self.on_scale[:-1] & ~self.on_scale[1:]) + 1
         return self.at(np.union1d(rows, np.intersect1d(rows + 1, interruptions)))
 
-    def isolated(self, ticks_max: float) -> "Steps":
+    def isolated(self, ticks_max: float) -> Steps:
         """Return the samples of the unbroken lines that last at most `ticks_max`.
 
         The curve must end with a gap.

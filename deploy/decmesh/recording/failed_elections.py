@@ -18,7 +18,7 @@ class FailedElection(NamedTuple):
     tick: int
     text: str
 
-    def of_leg(self, side: str) -> "FailedElection":
+    def of_leg(self, side: str) -> FailedElection:
         """Name the leg in the text. A planar robot's `side` is empty."""
         return self._replace(text=f"{side} leg: {self.text}") if side else self
 

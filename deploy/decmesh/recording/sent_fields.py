@@ -91,7 +91,7 @@ def sent_fields(payload: bytes) -> SentFields | None:
     for decode_directly in _DIRECT_DECODERS if is_sealed(payload) else ():
         try:
             fields: SentFields = decode_directly(payload[:-CRC_BYTES])[-1]
-        except (msgspec.DecodeError, UnicodeDecodeError):
+        except msgspec.DecodeError, UnicodeDecodeError:
             continue
         return fields
     frame = decode(TorqueFrame, payload)

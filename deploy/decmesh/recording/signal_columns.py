@@ -34,7 +34,7 @@ class Signal(NamedTuple):
     is_set: Flags
     """False in a gap: before a board's first call, and while the joint has no board, (T,)."""
 
-    def rows(self, block: slice) -> "Signal":
+    def rows(self, block: slice) -> Signal:
         """Return a view of consecutive ticks."""
         return Signal(self.values[block], self.is_set[block])
 

@@ -100,7 +100,7 @@ def _parse_toml_value(text: str) -> Any:
     """Parse a TOML value. Return None if it is invalid."""
     try:
         return tomllib.loads(f"value = {_LITERAL.sub(_as_toml, text)}")["value"]
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

@@ -80,7 +80,7 @@ def check_total_rows(names: Iterable[str], folders: Sequence[Path]) -> None:
         try:
             text = read_table_text(_find_file(name, folders))
             table = parse_named_table(text, TIME_COLUMNS, VALUES_MAX)
-        except (OSError, TableError, ResolutionError):
+        except OSError, TableError, ResolutionError:
             continue  # Reported with its event.
         rows += count * sum(any(map(is_number, row.cells)) for row in table.rows) if table else 0
         if rows > TOTAL_ROWS_MAX:

@@ -75,7 +75,7 @@ def switched_stability(
                 basis = "elections are disabled; eigenvalues of the linear loop"
                 return SwitchedStability(dominant.stable, basis, dominant.growth_per_s)
             return _simulated(SwitchedLoop(loop), states_max, flops_max)
-    except (ArithmeticError, ValueError):  # numpy's LinAlgError is a ValueError.
+    except ArithmeticError, ValueError:  # numpy's LinAlgError is a ValueError.
         return SwitchedStability(None, "the model is numerically ill-conditioned")
 
 

@@ -48,7 +48,7 @@ class ColumnBuffer:
         """Whether a snapshot refers to that memory, so that the next write must copy it."""
         self._file: BufferedRandom | None = None
 
-    def __deepcopy__(self, _memo: object) -> "ColumnBuffer":
+    def __deepcopy__(self, _memo: object) -> ColumnBuffer:
         copy = ColumnBuffer(self._dtype, *self._row_shape, fill=self._fill)
         for block in blocks(self.rows):
             copy.append(self._read(block.start, block.stop))

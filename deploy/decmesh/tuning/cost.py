@@ -154,7 +154,7 @@ def _growth_per_s(compute: Callable[[], float]) -> float:
     try:
         with np.errstate(all="ignore"):
             return compute()
-    except (ArithmeticError, ValueError):  # Ill-conditioned: the simulation decides alone.
+    except ArithmeticError, ValueError:  # Ill-conditioned: the simulation decides alone.
         return -inf
 
 

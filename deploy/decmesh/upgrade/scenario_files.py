@@ -88,5 +88,5 @@ def _may_lack_roll(tables: Mapping[str, Any]) -> bool:
 def _is_saved(path: Path, limit: int) -> bool:
     try:  # A pipe cannot be read again.
         return path.is_file() and read_user_text(path, limit).startswith(SAVED_HEADER)
-    except (OSError, TextFileError):
+    except OSError, TextFileError:
         return False

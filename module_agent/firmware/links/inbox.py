@@ -35,7 +35,7 @@ class Inbox:
     """The receiving end of each neighbour's link, in the order of `BoardConfig.neighbours`."""
 
     def __init__(
-        self, config: BoardConfig, receivers: Sequence[LinkEnd], router: "BodyRouter"
+        self, config: BoardConfig, receivers: Sequence[LinkEnd], router: BodyRouter
     ) -> None:
         self.receivers, self.router = receivers, router
         self.listeners: list[Listener] = [router]

@@ -22,7 +22,7 @@ class Sensor(Protocol):
 class JointSensors:
     """The encoder and the IMU. Their readings enter the view while they are usable."""
 
-    def __init__(self, sensing: "Sensing | TiltedSupport", view: BodyView) -> None:
+    def __init__(self, sensing: Sensing | TiltedSupport, view: BodyView) -> None:
         self._sensing, self._view = sensing, view
 
     def sense(self, _tick: int, observation: Observation) -> None:

@@ -24,7 +24,7 @@ OPEN_PROBLEMS = {
 }
 DISCONNECTED = "the serial port was disconnected; reconnect the cable"
 
-_open_lines: "weakref.WeakValueDictionary[Path, Line]" = weakref.WeakValueDictionary()
+_open_lines: weakref.WeakValueDictionary[Path, Line] = weakref.WeakValueDictionary()
 
 
 class LineError(Exception):
@@ -42,7 +42,7 @@ class Line:
             import serial  # noqa: PLC0415 - an optional dependency
 
             open_port = serial.Serial
-        except (ImportError, AttributeError):  # An unrelated package is also called `serial`.
+        except ImportError, AttributeError:  # An unrelated package is also called `serial`.
             raise LineError(
                 f"a serial port needs the extra [serial]; install it with: pip install"
                 f" '{REQUIREMENT}'"
@@ -55,7 +55,7 @@ class Line:
         except (OSError, termios.error) as error:
             other = "is not a serial device; correct serial.port"
             raise LineError(f"the port {OPEN_PROBLEMS.get(error.args[0], other)}") from None
-        except (ValueError, NotImplementedError):
+        except ValueError, NotImplementedError:
             raise LineError(f"the port rejects {spec.baud} baud; correct serial.baud") from None
         _open_lines[device] = self
         self._release = weakref.finalize(self, self._port.close)

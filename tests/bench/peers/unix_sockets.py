@@ -42,7 +42,7 @@ def _dial(setup: JobSetup, other: int) -> socket.socket:
     while True:
         try:
             link.connect(str(setup.folder / f"socket-{other}"))
-        except (FileNotFoundError, ConnectionRefusedError):
+        except FileNotFoundError, ConnectionRefusedError:
             time.sleep(POLL_INTERVAL_S)
         else:
             return link

@@ -115,7 +115,7 @@ def test_tasks_are_consumed_only_when_a_worker_is_free() -> None:
     assert max(waiting) <= cores()
 
 
-def start_stoppable(tmp_path: Path) -> "subprocess.Popen[str]":
+def start_stoppable(tmp_path: Path) -> subprocess.Popen[str]:
     script = tmp_path / "stoppable.py"
     script.write_text(STOPPABLE)
     child = subprocess.Popen(

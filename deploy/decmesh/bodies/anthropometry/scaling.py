@@ -37,10 +37,10 @@ def scaled_scenario(
     parts: Parts = "ideal",
     knee_bend_deg: float | None = None,
     two_legs: bool = False,
-) -> "partial[str]":
+) -> partial[str]:
     """Return `bodies.scenario` bound to this body, its parts, and the best gains and delay."""
 
-    def text(servos: Servos) -> "partial[str]":
+    def text(servos: Servos) -> partial[str]:
         joints = [segment.joint for segment in segments]
         factors = zip(joints, servos.g_servo, strict=True)
         return partial(

@@ -38,19 +38,19 @@ class Span(NamedTuple):
         """The largest absolute value."""
         return max(abs(self.low), abs(self.high))
 
-    def times(self, factor: float) -> "Span":
+    def times(self, factor: float) -> Span:
         """Return the scaled interval. A factor of 0 also cancels an infinite end."""
         return Span(*sorted((factor * self.low, factor * self.high))) if factor else Span()
 
-    def plus(self, other: "Span") -> "Span":
+    def plus(self, other: Span) -> Span:
         """Return the interval of the sum of two independent values."""
         return Span(self.low + other.low, self.high + other.high)
 
-    def shifted(self, offset: float) -> "Span":
+    def shifted(self, offset: float) -> Span:
         """Return the interval plus a constant."""
         return Span(self.low + offset, self.high + offset)
 
-    def clamped(self, limits: "Span") -> "Span":
+    def clamped(self, limits: Span) -> Span:
         """Return the values that remain after clamping to `limits`."""
         return Span(*(min(max(end, limits.low), limits.high) for end in self))
 

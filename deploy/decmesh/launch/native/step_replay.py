@@ -43,7 +43,7 @@ def _rows(board: StepBoard, reference_rad: float, ticks: range) -> Iterator[byte
     for outputs in board.engine.upcoming(ticks):
         try:
             row = _row(outputs, reference_rad)
-        except (OverflowError, error):
+        except OverflowError, error:
             return
         if row is None:
             return

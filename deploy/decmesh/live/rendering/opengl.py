@@ -39,7 +39,7 @@ def working_backend() -> str | None:
             subprocess.run(
                 command, env=environment, capture_output=True, timeout=PROBE_TIMEOUT_S, check=True
             )
-        except (OSError, subprocess.SubprocessError):
+        except OSError, subprocess.SubprocessError:
             continue
         return backend
     return None

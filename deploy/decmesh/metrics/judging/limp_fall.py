@@ -30,7 +30,7 @@ class Fall(NamedTuple):
     is_after_outage: bool
     """Whether one of them was within the last `RECENT_S`."""
 
-    def is_prevented(self, with_brakes: "Fall | None") -> bool:
+    def is_prevented(self, with_brakes: Fall | None) -> bool:
         """Return whether brakes prevent this fall, given the fall of a repeat with them."""
         return with_brakes is None or with_brakes.time_s > self.time_s + POSTPONED_S
 
@@ -88,6 +88,6 @@ def joints_to_brake(
     try:
         scenario = continuation(run, facts, max(ticks, run.scenario.run.ticks))
         repeat = repeat_simulation(with_brakes(scenario)).until(ticks)
-    except (ConflictError, ScenarioError, OSError):
+    except ConflictError, ScenarioError, OSError:
         return suspects
     return fall.limp_joints if fall.is_prevented(fall_of(RunMetrics(repeat))) else ()

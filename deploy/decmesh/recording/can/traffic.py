@@ -40,7 +40,7 @@ class CanFrame(NamedTuple):
     end_ns: int
     identifier: int
     data: bytes
-    reassembled: "CanFrame | None" = None
+    reassembled: CanFrame | None = None
     """The compact link frame that this fragment completes."""
     line: int = 0
     """Index into the layout's lines."""

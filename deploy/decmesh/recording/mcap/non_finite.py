@@ -39,7 +39,7 @@ def non_finite_fields(schema: Schema, message: bytes) -> tuple[FieldPath, ...]:
     """Return the fields in which a message has strings instead of the schema's numbers."""
     try:
         return tuple(_paths(schema, msgspec.json.decode(message), ()))
-    except (msgspec.DecodeError, ValueError, RecursionError):
+    except msgspec.DecodeError, ValueError, RecursionError:
         return ()  # A damaged message of another file is copied as it is.
 
 

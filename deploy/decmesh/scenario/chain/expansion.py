@@ -39,7 +39,7 @@ class ChainBoards(list[Table]):
         """Keep the current value at `keys` for other sizes."""
         self.changes.append(self._change(board, keys))
 
-    def resized(self, modules: int) -> "ChainBoards":
+    def resized(self, modules: int) -> ChainBoards:
         """Return another size with the same changes. Raises `ResolutionError`."""
         recorded = ChainBoards(self.modules, self.changes)
         edits = [  # A script can edit the tables directly.

@@ -142,7 +142,7 @@ class SizedStimulus(NamedTuple):
 
 
 def resolve_stimulus(
-    table: "AnyStimulus", amplitude: Amplitude, *, unit: str, folders: Sequence[Path]
+    table: AnyStimulus, amplitude: Amplitude, *, unit: str, folders: Sequence[Path]
 ) -> SizedStimulus:
     """Resolve a stimulus. `unit` is the SI unit of a file's values: "rad", "m" or "".
 
@@ -164,7 +164,7 @@ def resolve_stimulus(
 
 
 def _resolve_stimulus(
-    table: "AnyStimulus", amplitude: Amplitude, *, unit: str, folders: Sequence[Path]
+    table: AnyStimulus, amplitude: Amplitude, *, unit: str, folders: Sequence[Path]
 ) -> SizedStimulus:
     match table:
         case PrtsTable():

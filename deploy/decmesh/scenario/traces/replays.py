@@ -48,7 +48,7 @@ class Replay(NamedTuple):
         """The time in the trace at which the run starts."""
         return float(self.options.get("trace_start_s", 0.0))
 
-    def for_seed(self, seed: int) -> "Replay":
+    def for_seed(self, seed: int) -> Replay:
         """Apply rule 4. Raises `ResolutionError`."""
         share = (seed - 1) * GOLDEN % 10**9 / 1e9
         start_s = floor(1e3 * share * (self.read().duration_s or 0.0)) / 1e3

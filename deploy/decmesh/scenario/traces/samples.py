@@ -29,7 +29,7 @@ class Trace(NamedTuple):
     advice: tuple[str, ...] = ()
     """The caveats on a log, with a better command. Unlike `notes`, never a Python warning."""
 
-    def from_time(self, start_s: float) -> "Trace":
+    def from_time(self, start_s: float) -> Trace:
         """Return the trace from `start_s` on. If it repeats, the earlier part follows its end."""
         if not start_s:
             return self

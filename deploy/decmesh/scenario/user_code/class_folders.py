@@ -38,7 +38,7 @@ class ClassReference(NamedTuple):
         files = stem.with_suffix(".py"), stem / "__init__.py"
         return next((file.resolve() for file in files if os.path.isfile(file)), None)  # noqa: PTH113 - never raises
 
-    def at(self, file: Path) -> "ClassReference":
+    def at(self, file: Path) -> ClassReference:
         """Return the reference with the folder that has this file, unless its name differs."""
         depth = self.module.count(".") + (file.name == "__init__.py")
         with suppress(IndexError):

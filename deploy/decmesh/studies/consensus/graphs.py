@@ -95,7 +95,7 @@ class ArcTable:
         present: NDArray[np.bool_] = self.present[(number - 1) % len(self.present)]
         return present
 
-    def reversed(self) -> "ArcTable":
+    def reversed(self) -> ArcTable:
         """Return the network in which both the arcs and the schedule run backwards."""
         order = np.argsort(self.receivers, kind="stable")
         senders, receivers = self.receivers[order], self.senders[order]

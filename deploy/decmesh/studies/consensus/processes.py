@@ -41,7 +41,7 @@ def boards_max() -> int:
     return by_cores if free_mb is None else min(by_cores, free_mb // BOARD_MB)
 
 
-def run_processes(case: ConsensusCase) -> Generator[Epoch, None, None]:
+def run_processes(case: ConsensusCase) -> Generator[Epoch]:
     """Run a case and yield its epochs. Raises `RunFailedError` or `ProtocolFailedError`."""
     try:
         with (

@@ -40,11 +40,11 @@ class ElectionSway(NamedTuple):
     angle: str
     runs: int
     fell: int
-    rms_share: "Spread | None"
+    rms_share: Spread | None
     """RMS sway relative to that of the original controller; None if all runs fell."""
-    apart: "Spread | None"
+    apart: Spread | None
     """RMS over the bands of H minus the original's H, relative to the RMS of the original's H."""
-    coherence_share: "Spread | None"
+    coherence_share: Spread | None
     """Mean coherence of the bands, relative to that of the original controller."""
     failed: int = 0
     """Runs with a controller fault."""

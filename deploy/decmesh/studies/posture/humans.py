@@ -71,7 +71,7 @@ class HumanLikeness(NamedTuple):
     """S C^-1 S, (2 B, 2 B)."""
 
     @classmethod
-    def from_statistics(cls, mean: Floats, covariance: Floats) -> "HumanLikeness":
+    def from_statistics(cls, mean: Floats, covariance: Floats) -> HumanLikeness:
         """Build the reference from m and C, real parts first."""
         weights = np.diag(np.concatenate([WEIGHTS, WEIGHTS]))
         return cls(mean, weights @ np.linalg.inv(covariance) @ weights)

@@ -35,7 +35,7 @@ class PostureMean(NamedTuple):
     runs: int
     fell: int
     """Runs that did not fail but have no response."""
-    angles: "dict[str, MeanAngleResult]"
+    angles: dict[str, MeanAngleResult]
     """The mean results by angle name; empty if no run has a response."""
     path_mm_s: float | None
     score: float | None

@@ -74,7 +74,7 @@ class PostureResult(NamedTuple):
     """The number of evaluated cycles."""
     ending: str
     ended_s: float
-    angles: "dict[str, AngleResult]"
+    angles: dict[str, AngleResult]
     """The results by angle name; empty if the body fell."""
     path_mm_s: float | None
     """Path length of the centre of mass per second, relative to the lowest joint."""

@@ -57,12 +57,12 @@ class History(NamedTuple):
     urgency: float
     round: int
     received: tuple[ReceivedGossip, ...]
-    earlier: "tuple[History, Gossip] | None"
+    earlier: tuple[History, Gossip] | None
     """The history up to the previous round, and the vote that it gave."""
     was_enabled: bool = True
     """The result of the previous election. Before the first, every board is enabled."""
 
-    def followed_by(self, vote: Gossip, received: tuple[ReceivedGossip, ...]) -> "History":
+    def followed_by(self, vote: Gossip, received: tuple[ReceivedGossip, ...]) -> History:
         """Return the history with one more round, given the vote of this one."""
         return self._replace(round=self.round + 1, received=received, earlier=(self, vote))
 
@@ -156,7 +156,7 @@ class CustomBoard:
     def _differs_if_disabled(self, rule: RuleModules, history: History, first: Election) -> bool:
         try:
             later = self._replay(rule, history._replace(was_enabled=False))
-        except (FaultError, RuleRejectedError):  # The latter if an earlier vote differs.
+        except FaultError, RuleRejectedError:  # The latter if an earlier vote differs.
             return True
         is_latched = history.round == self._case.rounds
         return later.gossip != first.gossip or (is_latched and later.enabled != first.enabled)
