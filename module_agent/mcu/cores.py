@@ -13,7 +13,7 @@ CORE_FLAGS: dict[CoreName, tuple[str, ...]] = {
 
 ELF_MAGIC = b"\x7fELF"
 
-MCU_REQUIREMENTS = {"unicorn": "unicorn>=2.1.4", "elftools": "pyelftools>=0.32"}
+MCU_REQUIREMENTS = {"unicorn": "unicorn>=2.1.4", "elftools": "pyelftools>=0.33"}
 """The extra `mcu`, by module name."""
 
 

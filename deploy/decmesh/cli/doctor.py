@@ -1,6 +1,5 @@
 """`decmesh doctor`: run all checks of this machine and format the results."""
 
-import platform
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
@@ -31,12 +30,11 @@ CONCLUSIONS = {
 
 def run_checks() -> list[Check]:
     """Run all checks."""
-    requirements = doctor_checks.read_requirements()
     checks = [
-        doctor_checks.python(requirements.python, platform.python_version()),
+        doctor_checks.python(),
         *(
             doctor_checks.package(name, min_version)
-            for name, min_version in requirements.packages.items()
+            for name, min_version in doctor_checks.read_requirements().items()
         ),
         doctor_checks.shadowing(),
         boards_in_c(),

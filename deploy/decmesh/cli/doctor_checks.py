@@ -6,6 +6,7 @@
 """
 
 import os
+import platform
 import re
 import socket
 import statistics
@@ -22,6 +23,8 @@ from typing import Literal, NamedTuple
 import psutil
 
 from decmesh import packages
+from decmesh.extras import require_zstd
+from decmesh.failure import FailedError
 from decmesh.launch import rigs
 from module_agent.mcu.build import find_compiler
 from module_agent.mcu.cores import McuError, require_extra
@@ -49,38 +52,27 @@ class Check(NamedTuple):
     """The suggested fix; empty if the verdict is `ok`."""
 
 
-class Requirements(NamedTuple):
-    """The minimum versions that the project requires."""
-
-    python: str
-    packages: dict[str, str]
-    """Minimum version by package name."""
-
-
-def read_requirements() -> Requirements:
-    """Read the requirements from `pyproject.toml`, or else from the installed metadata."""
+def read_requirements() -> dict[str, str]:
+    """Read each package's minimum version from `pyproject.toml`, or else from the metadata."""
     file = ROOT / "pyproject.toml"
     if file.is_file():
-        project = tomllib.loads(file.read_text(encoding="utf-8"))["project"]
-        python, lines = project["requires-python"], project["dependencies"]
+        lines = tomllib.loads(file.read_text(encoding="utf-8"))["project"]["dependencies"]
     else:
-        installed = metadata("decmesh")
-        python, lines = installed["Requires-Python"], installed.get_all("Requires-Dist") or []
+        lines = metadata("decmesh").get_all("Requires-Dist") or []
     # decmesh runs without the packages that have a marker, such as those of extras.
     # In the metadata, an upper bound precedes the minimum.
     matches = [re.match(r"([\w.-]+).*?>=\s*([\w.]+)", line) for line in lines if ";" not in line]
-    return Requirements(
-        python.removeprefix(">="), {match[1]: match[2] for match in matches if match}
-    )
+    return {match[1]: match[2] for match in matches if match}
 
 
-def python(required: str, installed: str) -> Check:
-    """Check that the Python version is recent enough."""
-    if _version_tuple(installed) >= _version_tuple(required):
-        return Check("Python", "ok", installed)
-    return Check(
-        "Python", "wrong", f"{installed}, needs {required}", f"install Python {required} or newer"
-    )
+def python() -> Check:
+    """Check that Python can record. An old version cannot even import this module."""
+    try:
+        require_zstd()
+    except FailedError as error:
+        problem, _, fix = str(error).rpartition("; ")
+        return Check("Python", "wrong", problem, fix)
+    return Check("Python", "ok", platform.python_version())
 
 
 def package(name: str, required: str, version_of: Callable[[str], str] = version) -> Check:

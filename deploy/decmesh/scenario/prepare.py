@@ -9,13 +9,14 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from decmesh.extras import require_zstd
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.messages.replaced_lists import Layers, assigned_layers, setting_layers
 from decmesh.scenario.notes import Note, event_notes, file_notes, key_notes, run_notes
 from decmesh.scenario.option_setting import OptionSetting
 from decmesh.scenario.reading import WrittenScenario, read_layers, read_scenario
 from decmesh.scenario.user_code.controllers import MayImport
-from decmesh.scenario.uses import Topic, Use
+from decmesh.scenario.uses import Execution, Topic, Use
 from decmesh.upgrade.scenario_files import resolved_notes
 from protocol.process.scenario_loader import is_resolved, read_stored
 from protocol.robot.scenario import Scenario
@@ -73,8 +74,11 @@ def prepare(
     """Read a scenario, apply `KEY=VALUE` settings, validate and resolve it.
 
     The settings are written into the tables of a draft. If the use imports custom code,
-    `may_import` can exclude a file. Raises `ScenarioError` with one line per error.
+    `may_import` can exclude a file. Raises `ScenarioError` with one line per error, and
+    `FailedError` if this Python could not record the runs.
     """
+    if use.execution is not Execution.NONE:
+        require_zstd()
     if isinstance(source, str) and is_resolved(source):
         scenario = load(source, list(settings))
         notes = tuple(resolved_notes(read_stored(source)))
