@@ -1,5 +1,6 @@
 """A build compiles only the changed extensions, and never keeps an outdated one."""
 
+import ast
 import os
 import re
 import shutil
@@ -70,3 +71,15 @@ def test_an_edit_rebuilds_or_removes_exactly_its_users(tmp_path, monkeypatch):
     rebuilt()
     assert not binaries()
     assert not list(tmp_path.glob("out/*.failed"))
+
+
+def test_an_old_python_gets_one_line_with_the_fix():
+    source = (ROOT / "deploy/site/c_extensions.py").read_text(encoding="utf-8")
+    ast.parse(source, feature_version=(3, 10))  # The oldest that setuptools supports.
+    code = f"import setuptools.command.build_ext, sys; sys.version_info = 3, 14\n{source}"
+    process = subprocess.run(
+        [sys.executable, "-c", code], capture_output=True, text=True, check=False
+    )
+    (line,) = process.stderr.splitlines()
+    assert process.returncode == 1
+    assert "--python 3.15" in line

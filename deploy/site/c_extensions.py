@@ -2,6 +2,9 @@
 
 Setuptools compares the file times and runs the jobs. This module sets the options for that which
 `pyproject.toml` cannot express.
+
+Every build imports it first, so it also rejects an old Python, and must keep to the syntax of one.
+pip would report only a missing dependency or `requires-python`, without a fix.
 """
 
 import os
@@ -12,6 +15,12 @@ from pathlib import Path
 
 from setuptools import Extension
 from setuptools.command.build_ext import build_ext
+
+if sys.version_info < (3, 15):  # noqa: UP036 - see above
+    sys.exit(
+        f"decmesh needs Python 3.15 or newer, but this is {sys.version.split()[0]}; run"
+        " 'uv venv --seed --python 3.15 FOLDER', and install with FOLDER/bin/pip"
+    )
 
 
 def adjacent_headers(sources: list[str]) -> list[str]:
