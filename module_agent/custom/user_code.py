@@ -14,6 +14,7 @@ _DEBUGGERS = ("debugpy", "pydev", "_pydev")
 """Name prefixes of the modules that an IDE adds from its own folder."""
 _LIBRARY_FOLDERS = frozenset({"site-packages", "dist-packages"})
 _STANDARD_LIBRARY = Path(os.__file__).resolve().parent
+_LAZY_IMPORT = compile("__lazy_import__(name)", __file__, "eval")
 
 
 def is_user_code(name: str, locations: Iterable[str], packages: Collection[Path]) -> bool:
@@ -37,9 +38,14 @@ def locations_of(module: object) -> list[str]:
     attributes = object.__getattribute__(module, "__dict__")
     if isinstance(file := attributes.get("__file__"), str):
         return [file] if attributes.get("__spec__") or Path(file).is_absolute() else []
-    with suppress(KeyError, TypeError, AttributeError):  # It may have lost its parent.
+    with suppress(ImportError, TypeError, AttributeError):  # It may have lost its parent.
         return [folder for folder in attributes.get("__path__", ()) if isinstance(folder, str)]
     return []
+
+
+def lazy_module(name: str) -> object:
+    """Do `lazy import name`, which Python allows only at the top level of a module."""
+    return eval(_LAZY_IMPORT, {"name": name})  # noqa: S307 - constant code
 
 
 @lru_cache(maxsize=16384)
