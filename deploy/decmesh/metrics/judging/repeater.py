@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 
+from decmesh.metrics.judging.custom_repeat import NoCopyError
 from decmesh.metrics.judging.follow_up import FollowUp, LockstepRepeat
 
 
@@ -13,7 +14,10 @@ class Repeater:
 
     def follow_up(self, simulate: Callable[[], FollowUp | None]) -> FollowUp | None:
         """Return the follow-up of the run."""
-        return simulate()
+        try:
+            return simulate()
+        except NoCopyError:  # As with an external program, the run itself must decide.
+            return None
 
     def in_lockstep(self, simulate: Callable[[], LockstepRepeat | None]) -> LockstepRepeat | None:
         """Return the repeat of a realtime run."""
