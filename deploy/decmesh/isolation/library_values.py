@@ -12,7 +12,7 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 from logging import Logger
 from math import inf
-from types import FunctionType, ModuleType
+from types import FunctionType, LazyImportType, ModuleType
 from typing import Any
 from zlib import crc32
 
@@ -23,6 +23,7 @@ from module_agent.custom.user_code import is_installed, locations_of
 LibraryValues = dict[str, dict[str, str]]
 """The text of each setting, by module and attribute."""
 _SCALARS = (type(None), bool, int, float, complex, str, bytes)
+_UNUSED = "lazy import"
 _DEPTH_MAX, _ITEMS_MAX = 3, 1000
 _STAMP_MIN = 2**30
 """Larger numbers are mostly addresses, hashes and times, which differ in every process."""
@@ -46,6 +47,8 @@ def first_assigned(fresh: LibraryValues) -> str | None:
     for module, own in library_values(fresh).items():
         for name, text in own.items():
             other = fresh[module].get(name)
+            if _UNUSED in (text, other):
+                continue
             # The standard library keeps the state of a process, so only its new names count.
             if other is None or (other != text and not _is_standard(module)):
                 return f"{module}.{name}"
@@ -65,7 +68,9 @@ def _is_library(name: str, module: object) -> bool:
 def _settings(attributes: Any, home: str, depth: int) -> Iterator[tuple[str, str]]:
     for name, value in dict(attributes).items():
         is_public = isinstance(name, str) and not name.startswith("_")
-        if (is_public or type(value) is float) and (text := _text(value, home, depth)):
+        if type(value) is LazyImportType:
+            yield name, _UNUSED
+        elif (is_public or type(value) is float) and (text := _text(value, home, depth)):
             yield name, text
 
 

@@ -4,19 +4,22 @@
    that differs from this baseline was assigned; an edit of the file is therefore no assignment.
 2. The assignments are tried on further private copies. Each one that fails gets a note.
 3. A value that the named module computes from assigned values is computed again on each board.
+4. The use of a lazy import is no assignment: the baseline resolves those that the script has used.
 """
 
 import os
+import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, redirect_stdout, suppress
 from functools import lru_cache
 from io import StringIO
-from types import CodeType, FunctionType, ModuleType
+from types import CodeType, FunctionType, LazyImportType, ModuleType
 from typing import Any
 from weakref import WeakKeyDictionary
 
 from decmesh.scenario.assigned.imports import Sources, imported, root_of, script_modules
 from decmesh.scenario.assigned.values import SCALARS, Address, Fingerprint, pickled, values_of
+from decmesh.scenario.user_code.pickling import resolved
 from module_agent.custom.assignments import Assignment, applied
 from module_agent.custom.board_modules import BoardModules
 from module_agent.custom.sandbox import FAILURES
@@ -50,6 +53,7 @@ class AssignedValues:
             if self._assigned:
                 self._drop_computed()
                 self._drop_failing(self._assigned)
+            self._module_count = len(sys.modules)
 
     @property
     def assignments(self) -> list[Assignment]:
@@ -58,17 +62,33 @@ class AssignedValues:
 
     def update(self) -> list[Assignment]:
         """Add and return the assignments since the last call."""
-        if not self._modules:
+        if not self._sources:
             return []
         with IMPORT_STATE_LOCK:
             before = self._values
             new = self._pickle(self._changes(WATCHED_BYTES_MAX))
             if any(type(self._values.get(address)) not in SCALARS for address in new):
                 self._drop_failing(new)
+            new |= self._add_imported()
         self._assigned |= new
         return [
             item._replace(in_place=id(before.get(at)) == item.identity) for at, item in new.items()
         ]
+
+    def _add_imported(self) -> dict[Address, Assignment]:
+        """Watch the modules that the script has imported since, and return their assignments."""
+        count, self._module_count = self._module_count, len(sys.modules)
+        if (
+            count == len(sys.modules)
+            or script_modules(self._sources).keys() <= self._modules.keys()
+        ):
+            return {}
+        now = AssignedValues(self._sources)
+        added = now._modules.keys() - self._modules.keys()
+        self._modules = now._modules | self._modules
+        self._changes(WATCHED_BYTES_MAX)
+        self.notes += (note for note in now.notes if note.startswith(tuple(added)))
+        return {address: item for address, item in now._assigned.items() if item.module in added}
 
     def check_large_values(self, *, shared: bool) -> None:
         """Note in-place changes that `update` misses. If `shared`, class objects made them."""
@@ -89,7 +109,7 @@ class AssignedValues:
         try:
             yield
         finally:
-            self._ignore(self._changes(WATCHED_BYTES_MAX))
+            self._ignore([*self._changes(WATCHED_BYTES_MAX), *self._add_imported()])
 
     def _ignore(self, addresses: list[Address]) -> None:
         for address in addresses:
@@ -113,6 +133,9 @@ class AssignedValues:
                 or not (is_fixed or old.size > bytes_max)
             ):
                 self._prints[address] = Fingerprint(value, address[0])
+                is_used = type(before.get(address)) is LazyImportType
+                if is_used and resolved(before[address]) is value:
+                    continue
                 if old is None or old.text != self._text(address):
                     changed.append(address)
         return changed
@@ -146,9 +169,9 @@ class AssignedValues:
     def _pickle(self, addresses: list[Address]) -> dict[Address, Assignment]:
         assignments, replaced = {}, set(addresses)
         for address in addresses:
-            if address[:-1] in replaced:
-                continue
             name, value = address[0], self._values.get(address)
+            if address[:-1] in replaced or type(value) is LazyImportType:
+                continue
             try:
                 content = pickled(value) if address in self._values else None
             except FAILURES as error:
@@ -195,7 +218,8 @@ class _Project:
     def __init__(self, sources: Sources, modules: Mapping[str, ModuleType]) -> None:
         self._files = {**sources, **{name: str(m.__file__) for name, m in modules.items()}}
         self._imports = {name: imported(module) for name, module in sorted(modules.items())}
-        self._key = tuple(map(id, self._imports.values()))
+        self._unused = _lazy_imports(modules)
+        self._key = *map(id, self._imports.values()), self._unused
 
     def __hash__(self) -> int:
         return hash(self._key)
@@ -219,9 +243,21 @@ class _Project:
     def fingerprints(self, assignments: Iterable[Assignment]) -> dict[Address, str]:
         """Return the fingerprints after a new import, and an entry for each module itself."""
         code = {name: found.code for name, found in self._imports.items()}
-        _, copies = self.execute(assignments, code)
-        prints = {at: Fingerprint(value, at[0]).text for at, value in values_of(copies).items()}
-        return prints | {(name,): "" for name in copies}
+        board, copies = self.execute(assignments, code)
+        with redirect_stdout(StringIO()):
+            return board.call(self._fingerprints, copies) | {(name,): "" for name in copies}
+
+    def _fingerprints(self, copies: Mapping[str, ModuleType]) -> dict[Address, str]:
+        for module, name in sorted(_lazy_imports(copies) - self._unused):
+            with suppress(*FAILURES):
+                getattr(copies[module], name)
+        return {at: Fingerprint(value, at[0]).text for at, value in values_of(copies).items()}
+
+
+def _lazy_imports(modules: Mapping[str, ModuleType]) -> frozenset[Address]:
+    return frozenset(
+        at for at, value in values_of(modules).items() if type(value) is LazyImportType
+    )
 
 
 @lru_cache(maxsize=64)

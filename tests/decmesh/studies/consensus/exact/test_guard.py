@@ -327,6 +327,17 @@ ORDINARY = {
     "late imports": rule(step="import helper, colorsys; helper.TABLE"),
     "constant file": rule(init="self.text = Path('helper.py').read_text()"),
     "unrelated objects": rule("C = ctypes.CDLL(None)\nBEGAN = time.time()\nG = (n for n in [1])"),
+    "newer language": rule(
+        """
+        lazy import absent
+        type Pair[T] = tuple[T, Undefined]
+        OFF, GAINS, TEXT = sentinel("OFF"), frozendict(k=1), t"{1}"
+        count: Undefined = 0
+        class Box[T: Undefined]:
+            item: Undefined
+        """,
+        step="Pair[int], OFF, GAINS['k'], TEXT, count, Box()",
+    ),
 }
 
 
