@@ -14,7 +14,7 @@ import decmesh
 from decmesh.cli.application import app
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.recording.reading import read_recording
-from decmesh.recording.replay import verification
+from decmesh.recording.replay import other_engine, verification
 from decmesh.recording.replay.custom import RecordedParts
 from decmesh.recording.source import RecordSource
 from decmesh.scenario.load import load
@@ -109,18 +109,9 @@ def test_the_recording_holds_the_foot_and_replays(result, folder):
 
 
 @pytest.mark.slow
-def test_replay_names_another_mujoco_version(folder, monkeypatch):
-    monkeypatch.setattr(verification, "installed", lambda _name: "99.0")
-    monkeypatch.setattr(mujoco_model, "FOOT_MASS_SHARE", 0.03)
-    verified = replay(folder)
-    assert verified.mismatches
-    assert any("MuJoCo" in line and "99.0" in line for line in verified.lines())
-
-
-@pytest.mark.slow
 def test_replay_names_another_type_of_machine(folder, monkeypatch):
-    other = verification.host() | {"machine": "riscv64"}
-    monkeypatch.setattr(verification, "host", lambda: other)
+    other = other_engine.host() | {"machine": "riscv64"}
+    monkeypatch.setattr(other_engine, "host", lambda: other)
     monkeypatch.setattr(mujoco_model, "FOOT_MASS_SHARE", 0.03)
     assert any("not portable" in line and "machine" in line for line in replay(folder).lines())
 

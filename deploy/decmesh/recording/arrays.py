@@ -44,6 +44,13 @@ class LinkHistory:
     the link model corrupted.
     """
 
+    def lacks_size(self, rows: slice) -> Flags:
+        """Mark the frames that were sent with an unknown size."""
+        delivery = self.delivery[rows]
+        is_sent = (delivery != DeliveryStatus.UNSAID) & (delivery != DeliveryStatus.SKIPPED)
+        lacks: Flags = self.sent[rows] & is_sent & (self.frame_bytes[rows] == 0)
+        return lacks
+
     @property
     def bytes_sent(self) -> int:
         """Total size of all frames sent."""

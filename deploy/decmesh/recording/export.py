@@ -122,7 +122,8 @@ def _ticks(recording: Recording, rows: slice) -> Iterator[tuple[str, Column]]:
         link_name = f"{run.joints[sender]}_to_{run.joints[receiver]}"
         yield f"{link_name}_fate", _enum_names(frames.delivery[rows], DeliveryStatus)
         yield f"{link_name}_heard_tick", frames.consumed_tick[rows]
-        yield f"{link_name}_size_bytes", frames.frame_bytes[rows]
+        sizes = np.ma.masked_array(frames.frame_bytes[rows], frames.lacks_size(rows))
+        yield f"{link_name}_size_bytes", sizes
         yield f"{link_name}_sent_ns", frames.sent_ns[rows]
         yield f"{link_name}_arrived_ns", frames.arrived_ns[rows]
     for name, signal in run.signals.items():

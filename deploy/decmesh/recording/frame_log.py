@@ -66,8 +66,9 @@ class LoggedFrame(NamedTuple):
     late_ticks: int | None
     """0 if it was consumed in the tick after it was sent; None if it was never consumed."""
     size_bytes: int | None
-    """None if the recording lacks its content. The vote is then that of the torque frame."""
+    """None if it is unknown."""
     vote: LoggedVote | None
+    """That of the torque frame, if the recording lacks the content."""
     user_frames: tuple[LoggedUserFrame, ...]
 
 
@@ -114,7 +115,7 @@ def _frames(chunk: RecordChunk, sender: int, receiver: int, ticks: range) -> Ite
             sent = chunk.answers[tick - first_tick][sender].frames
             user_frames = tuple(LoggedUserFrame(one.identifier, one.data.hex()) for one in sent)
         elif message.epoch is None:
-            size_bytes = None
+            size_bytes = size_bytes or None
             vote = _vote(chunk.answers[tick - first_tick][sender], joints) if has_votes else None
         else:
             vote = _vote(message, joints)

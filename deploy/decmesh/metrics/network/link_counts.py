@@ -50,7 +50,8 @@ class LinkCounts(NamedTuple):
     deliveries: dict[DeliveryStatus, int]
     """Number of frames for each status in `SENT_STATUSES`; they add up to `sent`."""
     rejected: dict[str, int]
-    bytes_sent: int
+    bytes_sent: int | None
+    """None if a frame has no known size."""
 
 
 def counts(recording: Recording) -> list[LinkCounts]:
@@ -62,10 +63,15 @@ def counts(recording: Recording) -> list[LinkCounts]:
             integer_sum(link.sent),
             _delivery_counts(link),
             {reason: number for reason, number in link.rejected.items() if number},
-            integer_sum(link.frame_bytes),
+            _bytes_sent(link),
         )
         for (sender, receiver), link in sorted(recording.links.items())
     ]
+
+
+def _bytes_sent(link: LinkHistory) -> int | None:
+    is_partial = any(link.lacks_size(block).any() for block in blocks(len(link.sent)))
+    return None if is_partial else integer_sum(link.frame_bytes)
 
 
 def _delivery_counts(link: LinkHistory) -> dict[DeliveryStatus, int]:

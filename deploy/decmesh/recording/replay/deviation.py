@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from math import isfinite
 
+from decmesh.recording.replay.recorded_motion import RecordedMotion
 from plant_server.session.record import TickRecord
 
 ROUNDING_RAD_MAX = 1e-9
@@ -32,8 +33,10 @@ class Deviation:
         return f"{self.angle_rad:.2g} rad, {self.rate_rad_s:.2g} rad/s, {self.torque_nm:.2g} N m"
 
 
-def on_track(recorded: TickRecord, replayed: TickRecord) -> bool:
+def on_track(recorded: TickRecord, replayed: TickRecord, motion: RecordedMotion | None) -> bool:
     """Return whether a replay is in the recorded posture, so that its observations are valid."""
+    if motion and motion.is_estimated:
+        return False
     recorded_rad, replayed_rad = recorded.angles_rad, replayed.angles_rad
     return (
         recorded_rad == replayed_rad

@@ -46,6 +46,16 @@ def answer_values(joint: str, recorded: bytes, replayed: bytes) -> Iterator[Pair
         yield f"links[{i}] of the torque frame of {joint}", recorded_use, replayed_use
 
 
+def has_same_state(recorded: TorqueFrame, replayed: bytes) -> bool:
+    """Return whether a board agrees in all that determines the sizes of its link frames."""
+    return bool(replayed) and _state(recorded) == _state(decode(TorqueFrame, replayed))
+
+
+def _state(frame: TorqueFrame) -> tuple[object, ...]:
+    vote = frame.epoch, frame.round, frame.candidate, frame.silent, len(frame.payload)
+    return frame.state, vote, [receipt._replace(sent_crc=0) for receipt in frame.links]
+
+
 def _differ(recorded: Any, replayed: Any) -> bool:
     return repr(recorded) != repr(replayed)  # `repr` represents a float exactly.
 

@@ -109,12 +109,13 @@ def _link_rows(run: ReportedRun) -> dict[str, LinkCounts]:
         if link.sender not in free
     }
     if len(others) > 1:
+        sizes = [link.bytes_sent for link in others]
         rows[f"{'other' if listed else 'all'} links ({len(others)})"] = others[0]._replace(
             sent=sum(link.sent for link in others),
             deliveries={
                 status: sum(link.deliveries[status] for link in others) for status in SENT_STATUSES
             },
-            bytes_sent=sum(link.bytes_sent for link in others),
+            bytes_sent=None if None in sizes else sum(filter(None, sizes)),
         )
     return rows
 
@@ -180,7 +181,7 @@ def _links_table(runs: Sequence[ReportedRun], linked: Sequence[ReportedRun]) -> 
                 name,
                 f"{link.sent:,}",
                 *(f"{link.deliveries[delivery]:,}" for delivery in used),
-                f"{link.bytes_sent:,}",
+                "unknown" if link.bytes_sent is None else f"{link.bytes_sent:,}",
                 _reasons(link.rejected),
             ],
         )
