@@ -66,11 +66,6 @@ _LIMIT_MESSAGES = {
         "that you own"
     ),
 }
-_RUNTIME_ERRORS = {
-    "start new thread": (ExitCode.UNFIT, _LIMIT_MESSAGES[errno.EAGAIN]),
-    "Symlink loop": (ExitCode.BAD_INPUT, "symbolic link loop; specify another file"),
-}
-"""System errors that Python raises as `RuntimeError`, by a part of their message."""
 
 
 def run_main(main: Callable[[], int], *, output_is_result: bool = False) -> NoReturn:
@@ -135,11 +130,8 @@ def classify_system_error(error: BaseException) -> tuple[ExitCode, str] | None:
             return _classify_os_error(error)
         case MemoryError():
             return ExitCode.UNFIT, _LIMIT_MESSAGES[errno.ENOMEM]
-        case RuntimeError():
-            return next(
-                (result for fragment, result in _RUNTIME_ERRORS.items() if fragment in str(error)),
-                None,
-            )
+        case RuntimeError() if "start new thread" in str(error):
+            return ExitCode.UNFIT, _LIMIT_MESSAGES[errno.EAGAIN]
         case _ if type(error).__name__ == _RUST_PANIC:
             return ExitCode.UNFIT, f"Zenoh failed: {error}"
     return None

@@ -3,11 +3,11 @@
 import json
 import subprocess
 import sys
+from compression.zstd import decompress
 from pathlib import Path
 from typing import Any
 
 import pytest
-from zstandard import decompress
 
 from protocol.robot.scenario import canonical
 from tests.decmesh.recording.malformed import (

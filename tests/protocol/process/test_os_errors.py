@@ -64,7 +64,6 @@ def shell(script: str, body: str, *, result: bool = True) -> subprocess.Complete
         (OSError(errno.EIO, "I/O error"), ExitCode.NO_OUTPUT, "a file: I/O error"),
         (OSError(errno.ENAMETOOLONG, "name too long", "h"), ExitCode.BAD_INPUT, "h: name too"),
         (OSError(errno.ELOOP, "many links", "i"), ExitCode.BAD_INPUT, "i: many links"),
-        (RuntimeError("Symlink loop from 'j'"), ExitCode.BAD_INPUT, "link loop"),
         (type("PanicException", (BaseException,), {})("no"), ExitCode.UNFIT, "Zenoh"),
         (OutputError(errno.ENOSPC, "No space left"), ExitCode.NO_OUTPUT, "standard output: No"),
         (socket.gaierror(-2, "Name not known"), ExitCode.NO_NETWORK, "Name not known"),
