@@ -250,8 +250,8 @@ def _draw_link(
 def _draw_error(axes: Axes, row: int, board: BoardView) -> None:
     """Draw the board's error as a bar on a logarithmic scale, and its latest best candidate."""
     error_deg, last = board.rounds[0].error_deg or 0.0, board.rounds[-1]
-    share = np.log(max(error_deg, ERROR_FLOOR_DEG) / ERROR_FLOOR_DEG)
-    share = min(1.0, share / np.log(ERROR_TOP_DEG / ERROR_FLOOR_DEG))
+    rise = np.log(max(error_deg, ERROR_FLOOR_DEG) / ERROR_FLOOR_DEG)
+    share = min(1.0, rise / np.log(ERROR_TOP_DEG / ERROR_FLOOR_DEG))
     axes.barh(row, 1.3 * share, left=1.4, height=0.5, color=RUNNING if board.enabled else PALE)
     axes.text(2.8, row, f"{error_deg:.2g}°", va="center")
     axes.text(3.4, row, f"candidate: {last.joint}", va="center", color=INK)

@@ -71,7 +71,7 @@ def fade_tick(
 
 def _take_turns(run: Trajectory, starts: Integers, periods_ticks: Integers) -> bool:
     """Return whether a board becomes the leader about once in each of some periods."""
-    if not is_paced_by_elections(run, periods_ticks.min()):
+    if not is_paced_by_elections(run, float(periods_ticks.min())):
         return False
     ends = starts + periods_ticks
     for leads in run.enabled[starts[0] : ends.max() + 1].T > 0:

@@ -260,7 +260,7 @@ def rounds_matrix(epochs: Epochs, joints: Sequence[str], rounds: int) -> Figure:
     image = axes.imshow(share, aspect="auto", origin="lower", cmap=SHARES, norm=scale)
     _draw_colour_bar(figure, image, "share of the board's elections", (0.0, 0.5, 1.0))
     size = 6.0 if never < ROUNDS_LARGE_MAX else 4.8
-    for row, column in np.argwhere(counts > 0):
+    for row, column in np.argwhere(counts > 0).tolist():
         dark = share[row, column] > DARK_SHARE
         number, colour = f"{counts[row, column]}", "white" if dark else INK
         axes.text(column, row, number, size=size, ha="center", va="center", color=colour)

@@ -136,8 +136,8 @@ def _holder_cells(run: ReportedRun, board: int) -> list[str]:
     angle_rad = torque_nm = 0.0
     idle_ticks = 0
     for part in trajectory.blocks():
-        angle_rad = np.fmax.reduce(np.abs(part.angles_rad[:, board]), initial=angle_rad)
-        torque_nm = np.fmax.reduce(np.abs(part.torques_nm[:, board]), initial=torque_nm)
+        angle_rad = float(np.fmax.reduce(np.abs(part.angles_rad[:, board]), initial=angle_rad))
+        torque_nm = float(np.fmax.reduce(np.abs(part.torques_nm[:, board]), initial=torque_nm))
         idle_ticks += int(np.isin(part.state[:, board], [*DRIVING], invert=True).sum())
     return [
         run.joints[board],

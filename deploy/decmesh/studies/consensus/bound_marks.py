@@ -25,7 +25,7 @@ MEDIAN: dict[str, Any] = {
     "linestyle": "none",
     "clip_on": False,
 }
-P99 = MEDIAN | {"markerfacecolor": "none"}
+P99: dict[str, Any] = MEDIAN | {"markerfacecolor": "none"}
 
 
 class BoundedPoint(NamedTuple):
