@@ -70,16 +70,20 @@ def _number(value: float) -> str:
 def _noting_missing_content(
     frames: Iterator[LoggedFrame], scenario: Scenario
 ) -> Iterator[LoggedFrame]:
-    """Pass the frames on, with a note for each link whose content no built-in board received."""
+    """Pass the frames on, with a note for each link whose content is unknown."""
     external = {scenario.joints[board] for board in scenario.external}
     noted = set()
     for frame in frames:
         link = frame.sender, frame.receiver
-        if frame.size_bytes is None and external.issuperset(link) and link not in noted:
+        if frame.size_bytes is None and frame.vote and link not in noted:
             noted.add(link)
+            cause = (
+                "are external programs, so the content of their frames is not recorded"
+                if external.issuperset(link)
+                else f"have frames that cannot be regenerated, from tick {frame.tick} on"
+            )
             log(
-                f"{frame.sender} and {frame.receiver} are external programs, so the content of"
-                f" their frames is not recorded; showing the votes that {frame.sender} reported to"
-                " the plant"
+                f"{frame.sender} and {frame.receiver} {cause}; showing the votes that"
+                f" {frame.sender} reported to the plant"
             )
         yield frame

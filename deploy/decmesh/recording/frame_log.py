@@ -116,7 +116,9 @@ def _frames(chunk: RecordChunk, sender: int, receiver: int, ticks: range) -> Ite
             user_frames = tuple(LoggedUserFrame(one.identifier, one.data.hex()) for one in sent)
         elif message.epoch is None:
             size_bytes = size_bytes or None
-            vote = _vote(chunk.answers[tick - first_tick][sender], joints) if has_votes else None
+            answer = chunk.answers[tick - first_tick][sender]
+            answer = answer._replace(payload=message.payload or answer.payload)
+            vote = _vote(answer, joints) if has_votes else None
         else:
             vote = _vote(message, joints)
         yield LoggedFrame(

@@ -35,6 +35,7 @@ EVENTS = (
 )
 ROBOTS = {
     "ring": ("run.engine=mujoco", EVENTS.format("knee")),
+    "survivor": ("event=[]",),
     "biped": (EVENTS.format("left_knee"),),
 }
 
@@ -85,13 +86,14 @@ def with_other_torque(spool, row, change):
 
 
 @pytest.mark.parametrize("change", [ROUNDING, OTHER_CONTACTS])
-@pytest.mark.parametrize(("name", "seed"), [("ring", 1), ("ring", 2), ("biped", 1)])
+@pytest.mark.parametrize(("name", "seed"), [("ring", 1), ("survivor", 2), ("biped", 1)])
 def test_a_spool_keeps_its_sizes_votes_and_deliveries(name, seed, change, upgraded):
     expected = [*link_frames(RecordSource(exact(name, seed)))]
     assert {"delivered", "late", "lost"} <= {frame.status for frame in expected}
     frames = [*link_frames(RecordSource(upgraded(exact(name, seed), change)))]
     for frame, right in zip(frames, expected, strict=True):
-        assert frame in {right, right._replace(size_bytes=None)}
+        reported = right.vote and right.vote._replace(payload=())
+        assert frame in {right, right._replace(size_bytes=None, vote=reported)}
     # Other contacts can change a close election, after which a board has left the recorded state.
     assert frames == expected or change == OTHER_CONTACTS
 
@@ -166,8 +168,9 @@ def test_a_size_that_cannot_be_regenerated_is_empty_and_named(upgraded, tmp_path
     assert "/ankle/link/knee" in invoke("export", tmp_path).stderr
     with (tmp_path / "ticks.csv").open(newline="") as file:
         sizes = [row["ankle_to_knee_size_bytes"] for row in csv.DictReader(file)]
-    assert [row - len(sizes) for row, size in enumerate(sizes) if size in {"", "0"}] == [-9]
-    assert sizes[-9] == ""
+    assert [row - len(sizes) for row, size in enumerate(sizes) if not size] == [*range(-9, 0)]
+    assert "0" not in sizes
+    assert "cannot be regenerated" in invoke("log", tmp_path, "--frames").stderr
 
 
 def test_a_realtime_run_is_partly_verified(upgraded, tmp_path):

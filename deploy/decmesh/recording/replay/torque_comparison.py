@@ -46,9 +46,11 @@ def answer_values(joint: str, recorded: bytes, replayed: bytes) -> Iterator[Pair
         yield f"links[{i}] of the torque frame of {joint}", recorded_use, replayed_use
 
 
-def has_same_state(recorded: TorqueFrame, replayed: bytes) -> bool:
+def has_same_state(recorded: TorqueFrame | None, replayed: bytes) -> bool:
     """Return whether a board agrees in all that determines the sizes of its link frames."""
-    return bool(replayed) and _state(recorded) == _state(decode(TorqueFrame, replayed))
+    if recorded is None or not replayed:
+        return recorded is None and not replayed
+    return _state(recorded) == _state(decode(TorqueFrame, replayed))
 
 
 def _state(frame: TorqueFrame) -> tuple[object, ...]:
