@@ -4,9 +4,10 @@ An annotation or a lazy import that the code never evaluates must not keep it fr
 """
 
 import sys
-from annotationlib import Format, ForwardRef, get_annotations
+from annotationlib import Format, ForwardRef, call_evaluate_function, get_annotations
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
 from operator import getitem
 from types import CodeType, FunctionType, LazyImportType
 from typing import Any, ParamSpec, TypeAliasType, TypeVar, TypeVarTuple
@@ -44,7 +45,7 @@ class CodePickler(cloudpickle.Pickler):  # type: ignore[misc]
             case ForwardRef():  # It holds all variables of its module.
                 return ForwardRef, (value.__forward_arg__,)
             case TypeVar() | ParamSpec() | TypeVarTuple() if not _is_importable(value):
-                return type(value), (value.__name__,)  # Its bound is deferred too.
+                return _reduced_parameter(value)
             case TypeAliasType() if not _is_importable(value):
                 return copied_alias, (value.evaluate_value,)
             case sentinel() if not _is_importable(value):
@@ -62,6 +63,13 @@ class CodePickler(cloudpickle.Pickler):  # type: ignore[misc]
             setattr(copy, f"__{name}__", getattr(function, f"__{name}__"))
         copy.__annotations__ = get_annotations(function, format=Format.FORWARDREF)
         return super()._dynamic_function_reduce(copy)
+
+
+def _reduced_parameter(value: TypeVar | ParamSpec | TypeVarTuple) -> Any:
+    if not (isinstance(value, TypeVar) and value.evaluate_bound):
+        return type(value), (value.__name__,)
+    bound = call_evaluate_function(value.evaluate_bound, Format.FORWARDREF)
+    return partial(TypeVar, bound=bound), (value.__name__,)
 
 
 def _reduced_import(value: LazyImportType) -> Any:
