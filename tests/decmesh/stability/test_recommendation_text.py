@@ -11,6 +11,7 @@ from decmesh.stability.recommendation_text import NO_ROUNDS, RESOLVED
 from decmesh.stability.redundancy_text import SPARE_LOSS_NOTE
 from tests.commands import decmesh
 from tests.decmesh.stability.headline import expected_code
+from tests.decmesh.studies.without_figures import without_figures
 
 pytestmark = pytest.mark.slow
 
@@ -142,14 +143,15 @@ def test_a_resolved_scenario_is_referred_to_its_source(tmp_path):
         ("wireless election.period_s=0.003 election.rounds=2", "wireless elections"),
     ],
 )
+@pytest.mark.usefixtures("_in_empty_folder")
 def test_the_study_runs_where_no_rounds_can_be_recommended(words, cause, tmp_path):
     _, answer, command, *_ = check(f"{words} run.duration_s=0.5")
     assert f"{cause}; measure them" in answer
     program, *arguments = shlex.split(command)
     assert program == "decmesh"
     arguments[arguments.index("--seeds") + 1] = "1"
-    done = decmesh(*arguments, "--workers=1", "--out", tmp_path / "study")
-    assert done.returncode == 0, done.stderr
+    done = without_figures(*arguments, "--no-follow-up", "--workers=1", "--out", tmp_path / "study")
+    assert done.exit_code == 0, done.stderr
     rows = list(csv.DictReader((tmp_path / "study/runs.csv").read_text().splitlines()))
     assert len({row["election.rounds"] for row in rows}) > 1
     assert all(row["failed_elections"] for row in rows)

@@ -48,6 +48,7 @@ class SerialPool:
 
 
 def rows_of(folder: Path, pool, points: list[dict[str, str]]) -> list[Row]:
-    """Run a study of the pole scenario at these points, with its journal in `folder`."""
+    """Run a study of the pole at these points, without follow-ups. `folder` gets its journal."""
     with Journal(study_folder(folder, "pole")) as journal:
-        return Study(pole(folder.parent), [], Sweep(SCENARIO_RUNS, journal, pool)).run(points)
+        sweep = Sweep(SCENARIO_RUNS, journal, pool)
+        return Study(pole(folder.parent), [], sweep, follows=False).run(points)
