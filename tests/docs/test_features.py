@@ -317,6 +317,8 @@ def test_any_combination_is_rejected_or_runs(seed, tmp_path) -> None:
         return
     needs_processes = any("realtime" in each or "hip.command" in each for each in settings)
     arguments += ["--twin"] * (not needs_processes)
+    # The other boards cover the follow-up, whose emulation would take most of the time.
+    arguments += ["--no-follow-up"] * (CHIP.format(joint="hip") in settings)
     run = decmesh("run", *arguments, "--out", "run", cwd=tmp_path, timeout_s=400)
     assert "Traceback" not in run.stderr, settings
     assert (tmp_path / "run/run.mcap").exists() or "lacks features" in run.stderr, run.stderr

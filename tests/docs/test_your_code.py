@@ -9,6 +9,7 @@ import pytest
 
 import decmesh
 from decmesh.scenario.load import load
+from tests.commands import ONLY_TICKS
 from tests.commands import decmesh as command
 from tests.decmesh.emulation import needs_emulator
 from tests.docs.documents import (
@@ -123,7 +124,7 @@ def test_the_agent_in_javascript_holds_an_imported_robot_under_faults(tmp_path: 
     (tmp_path / "a.toml").write_text(IMPORTED)
     tested = command("test", "a.toml", "--workers", "1", cwd=tmp_path)
     assert tested.returncode == 0, tested.stdout + tested.stderr
-    assert command("run", "a.toml", "--out", "run", cwd=tmp_path).returncode == 0
+    assert command("run", "a.toml", *ONLY_TICKS, "--out", "run", cwd=tmp_path).returncode == 0
     assert " lost" in command("log", "run", "--frames", cwd=tmp_path).stdout
 
 

@@ -10,7 +10,7 @@ from decmesh.stability.bus import delay_overrides
 from decmesh.stability.late_links import waiting_overrides
 from decmesh.stability.redundancy import redundancy, suggest_spare_links
 from protocol.robot.scenario import ScenarioError
-from tests.commands import decmesh
+from tests.commands import ONLY_TICKS, decmesh
 from tests.decmesh.emulation import needs_emulator
 
 RING, COMPACT = 'network.spare_links=["ankle-hip"]', "run.link_frame=compact"
@@ -85,7 +85,7 @@ def test_the_age_of_data_adds_up_over_several_lines():
 )
 def test_an_export_has_only_the_dbc_files_that_describe_a_link(kind, modules, expected, tmp_path):
     settings = f"body.modules={modules}", 'network.spare_links=["j1-j3"]', f"bus.kind={kind}"
-    arguments = "--twin", "--duration", "0.05", *options(*CABLES, COMPACT, *settings)
+    arguments = "--twin", "--duration", "0.05", *ONLY_TICKS, *options(*CABLES, COMPACT, *settings)
     decmesh("run", "chain", *arguments, "--out", tmp_path / "run")
     result = decmesh("export", tmp_path / "run", "--to", "candump", "--out", tmp_path / "can")
     assert {path.name for path in tmp_path.glob("can/*.dbc")} == expected
@@ -115,5 +115,6 @@ def test_an_elf_without_a_feature_is_named_and_gets_no_suggestion(tmp_path):
 def test_a_build_with_spare_links_has_the_stack_for_a_cut(stack, tmp_path):
     elf = built_elf(tmp_path, "--define", "SPARE_LINKS=1", *stack)
     assert suggest_spare_links(load("paper", [elf])).links == ("ankle-hip",)
-    result = decmesh("run", "ring", "--twin", "--duration", "0.35", "--set", elf, cwd=tmp_path)
+    until_healed = "--duration", "1.35", *ONLY_TICKS
+    result = decmesh("run", "ring", "--twin", *until_healed, "--set", elf, cwd=tmp_path)
     assert ("stack overflow" in result.stdout) == bool(result.returncode) == bool(stack)

@@ -12,6 +12,7 @@ import pytest
 from decmesh.api.run import load
 from decmesh.failure import FailedError
 from decmesh.recording import chunk, export, source
+from decmesh.recording.judged_spool import opening_judging
 from decmesh.recording.mcap import container, writer
 from decmesh.recording.mcap.reader import read_batches
 from decmesh.recording.reading import read_recording
@@ -138,11 +139,11 @@ def test_the_pipeline_retains_no_ticks(tmp_path, monkeypatch):
     shrink(monkeypatch)
     monkeypatch.setattr("plant_server.spool.spool.CHUNK_BYTES", 4000)
     monkeypatch.setattr("plant_server.spool.spool.PART_RECORDS", 16)
-    peaks = []
+    peaks, no_follow_up = [], opening_judging(strict=False, allow=(), follows=False, is_gate=False)
     for ticks in (20, 300, 1300):  # The first run imports modules and fills caches.
-        file = write_spool_file(
-            spool("paper", f"run.duration_s={ticks / 1000}"), tmp_path / str(ticks)
-        )
+        recorded = spool("paper", f"run.duration_s={ticks / 1000}")
+        recorded = recorded._replace(facts=recorded.facts | no_follow_up)
+        file = write_spool_file(recorded, tmp_path / str(ticks))
         tracemalloc.start()
         try:
             invoke("recover", file)

@@ -18,6 +18,7 @@ from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
+from tests.commands import ONLY_TICKS
 from tests.decmesh.emulation import needs_emulator, needs_mujoco
 from tests.module_agent.step.projects import _cache, needs_compiler  # noqa: F401
 
@@ -77,7 +78,7 @@ def test_the_dbc_file_decodes_the_log_to_the_recorded_motion(folders, legs, tmp_
     if legs == 2:
         push = 'at_s=0.0, do="push", segment="trunk", force_n=20, direction_deg=90, duration_s=0.1'
         settings.append(f"--set=event=[{{{push}}}]")
-    cli("run", robot, "--twin", *settings, "--out", tmp_path / "run")
+    cli("run", robot, "--twin", *ONLY_TICKS, *settings, "--out", tmp_path / "run")
     cli("export", tmp_path / "run", "--to=candump", "--out", tmp_path / "can")
     run = collect(RecordSource(tmp_path / "run" / "run.mcap")).trajectory
     database, seen = cantools.database.load_file(folders[legs] / "board.dbc"), Counter()
@@ -178,7 +179,7 @@ def on_bus(folder, bus, base="paper"):
 
 def assert_decoded(robot, dbc, out, *settings):
     """Every frame has the format of its message, and `cantools decode` finds the boards' frames."""
-    cli("run", robot, "--twin", "--duration=0.11", *settings, "--out", out / "run")
+    cli("run", robot, "--twin", "--duration=0.11", *ONLY_TICKS, *settings, "--out", out / "run")
     cli("export", out / "run", "--to=candump", "--out", out / "can")
     database, log = cantools.database.load_file(dbc, strict=True), out / "can" / "bus.log"
     names = []
