@@ -12,6 +12,7 @@ import pytest
 from decmesh import Scenario
 from decmesh.cli.explain import EARLIER_RULES
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging import durations
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.reading import read_recording
@@ -129,7 +130,10 @@ def test_explain_follows_up_by_the_stored_rules(spool, tmp_path):
         assert file.read_text().splitlines()[1] == f"# Under the current rules, it {verdict}."
 
 
-def test_a_run_that_names_no_rules_is_followed_up_by_the_first():
+def test_a_run_that_names_no_rules_is_followed_up_by_the_first(monkeypatch):
+    """An obstacle would arise in the repeat of the run's ticks, so a short follow-up suffices."""
+    for name, value in (("TAIL_S", 0.5), ("FOLLOW_UP_S", 1.0), ("DOUBLINGS", 0)):
+        monkeypatch.setattr(durations, name, value)
     recording = read_recording(STORED / "b96ceff" / "lockstep")
     follow_up = RunAnalysis(recording, follow_up=FollowUpPolicy.TEST).follow_up
     assert follow_up.obstacle is None

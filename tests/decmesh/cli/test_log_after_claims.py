@@ -34,12 +34,15 @@ float law(const decmesh_config *config, const decmesh_servo_input *seen) {
 """
 ROBOT = """
 extends = "paper"
-run = {{ duration_s = 0.5, tick_ms = 5 }}
-board.hip.controller = "{law}"
+run = {{ duration_s = 0.05, tick_ms = 5 }}
+board.ankle.initial_deg = -0.5
+board.knee.initial_deg = -1
+board.hip = {{ controller = "{law}", initial_deg = 4 }}
 tolerate."motor-off hip" = "5ms"
 """
 """The claim must hold: the search of a false one can end with a run without faults."""
-TICKS = 100
+TICKS = 10
+"""The claim has a trial with a follow-up for nearly every tick."""
 
 
 @pytest.mark.parametrize(

@@ -20,6 +20,8 @@ from protocol.process.exit_codes import ExitCode
 from tests.decmesh.generated_tests.projects import generate, run_tests, with_code
 
 PD = 'controller.hip = "design_laws:Pd"'
+COARSE = "run.tick_ms = 5"
+"""For a test that is not about the verdicts, because the generator simulates many runs."""
 KEPT = """
 from design_laws import Pd, clamp
 
@@ -148,7 +150,7 @@ def test_each_kind_of_code_and_each_promise_gets_a_bench(tmp_path):
 @pytest.mark.slow
 def test_a_joint_that_the_bench_cannot_judge_is_named_and_has_no_test(tmp_path):
     (tmp_path / "weak.py").write_text(WEAK)
-    robot_of(tmp_path, 'controller = { knee = "design_laws:Pd", hip = "weak:Weak" }')
+    robot_of(tmp_path, 'controller = { knee = "design_laws:Pd", hip = "weak:Weak" }', COARSE)
     summary = generate(tmp_path)
     assert (
         "cannot judge it" in dict(map(dict.values, summary["left_out"]))["the bench tests of hip"]
@@ -162,9 +164,9 @@ def test_a_joint_that_the_bench_cannot_judge_is_named_and_has_no_test(tmp_path):
 
 @pytest.mark.slow
 def test_a_new_promise_outdates_the_tests_in_the_command_and_in_python(tmp_path):
-    robot_of(tmp_path, PD)
+    robot_of(tmp_path, PD, COARSE)
     generate(tmp_path)
-    robot_of(tmp_path, PD, 'require = ["hip.torque_nm <= 50"]')
+    robot_of(tmp_path, PD, COARSE, 'require = ["hip.torque_nm <= 50"]')
     file = tmp_path / "tests/bench-hip-knocks.toml"
     result = run_tests(tmp_path, file)
     assert (result.returncode, len(result.stderr.splitlines())) == (ExitCode.OK, 1)

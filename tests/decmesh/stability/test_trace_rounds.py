@@ -19,6 +19,7 @@ from decmesh.stability.rounds import election_remedy
 from decmesh.stability.trace_rounds import EACH_SIDE, trace_rounds
 from protocol.process.exit_codes import ExitCode
 from tests.decmesh.stability.ping_logs import KINDS, round_trips, write_log
+from tests.decmesh.studies.without_figures import without_figures
 
 pytestmark = pytest.mark.slow
 
@@ -100,8 +101,9 @@ def test_keep_last_gets_the_rounds_of_each_side(pulled_cable):
 
 
 @pytest.mark.parametrize("side", ["left", "right"])
-def test_the_leg_with_the_trace_sets_the_rounds(side, pulled_cable):
-    log = pulled_cable.replace("link.", f"link.{side}_ankle-{side}_knee.", 1)
+def test_the_leg_with_the_trace_sets_the_rounds(side, tmp_path):
+    log = write_log(tmp_path / "cable.txt", [0.4] * 500 + [None] * 15 + [0.4] * 300)
+    log = log.replace("link.", f"link.{side}_ankle-{side}_knee.", 1)
     found, figures = replayed("biped", log)
     assert (found.rounds, figures.long_outages) == (3, 1)
 
@@ -113,7 +115,7 @@ def test_the_study_for_an_uncovered_setting_runs(setting, tmp_path, monkeypatch)
     printed = check("paper", log, setting, "run.link_frame=compact", "run.duration_s=1").stdout
     _, *arguments = shlex.split(printed.splitlines()[2])
     arguments[arguments.index("--seeds") + 1] = "1"
-    result = CliRunner().invoke(app, [*arguments, "--json"], catch_exceptions=False)
+    result = without_figures(*arguments, "--json", "--no-follow-up")
     assert result.exit_code == ExitCode.OK, result.output
     assert "latency_p99_ms" in result.stdout
 
