@@ -24,7 +24,7 @@ LONG_SUFFIX = "_accuracy.py"
 """The comparisons with long runs are left to the release, even in a folder of `EVERY_COMMIT`."""
 RELEASE = {
     "1": ["tests/decmesh/generated_tests"],
-    "2": ["tests/system"],
+    "2": ["tests/system", "tests/module_agent", "tests/docs", "tests/compatibility"],
     "3": ["tests"],
 }
 """The first match counts. Move a folder if a part takes over 40 minutes."""
