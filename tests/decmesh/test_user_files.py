@@ -7,6 +7,7 @@ import inspect
 import shlex
 import shutil
 from collections.abc import Callable
+from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple
 
@@ -37,6 +38,8 @@ class Rule:
         self.best = max([self.best, *now.heard])
         return Vote(self.best, enabled=self.best == self.own)
 """
+ONE_PANEL = "--measure energy_j"
+"""The panels of a study's figure take longer than its runs."""
 URDF = Path(api.__file__).parents[2] / "deploy/examples/small.urdf"
 
 
@@ -70,7 +73,7 @@ WRITERS = {
     "measure consensus": sweep("measure consensus --boards 3 --loss 0 --epochs 5"),
     "measure consensus --exact": Rejects("measure consensus --exact --out out", "out/exact.csv"),
     "measure posture": Rejects("measure posture tilt --out out", "out/posture.csv"),
-    "study SCENARIO": sweep("study robot.toml --seeds 2"),
+    "study SCENARIO": sweep(f"study robot.toml --seeds 2 {ONE_PANEL}"),
     "study SCENARIO --junit": Rejects("study robot.toml --seeds 2 --junit law.py", "law.py"),
     "study loss": Rejects("study loss --out out", "out/runs.csv"),
     "study readings": Rejects("study readings --out out", "out/readings.csv"),
@@ -86,7 +89,7 @@ WRITERS = {
     "new --tests": Repeats("new --tests rule.toml --out out"),
     "import": Rejects(f"import {shlex.quote(str(URDF))} --out robot.toml", "robot.toml"),
     "tune": Rejects("tune robot.toml --out robot.toml", "robot.toml"),
-    "firmware": Repeats("firmware --out out"),
+    "firmware": Repeats("firmware --core cortex-m4f --out out"),
     "firmware --template": Rejects("firmware out --template minimal", "out/robot.toml"),
     "report": Repeats("report run --out out"),
     "export": Repeats("export run --out out"),
@@ -128,6 +131,8 @@ def public_names():
             yield f"decmesh.{name}"
             continue
         for member, method in inspect.getmembers(value, inspect.isroutine):
+            if isinstance(method, cached_property):  # `inspect` takes it for a method.
+                continue
             module = getattr(method, "__module__", None) or ""
             if not member.startswith("_") and module.startswith(("decmesh", "protocol", "module_")):
                 yield f"{name}.{member}"
@@ -206,7 +211,9 @@ def test_a_users_file_survives(name):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("folder")
-@pytest.mark.parametrize("command", ["export run --end", "study robot.toml --workers 1 --seeds"])
+@pytest.mark.parametrize(
+    "command", ["export run --end", f"study robot.toml {ONE_PANEL} --workers 1 --seeds"]
+)
 def test_unedited_results_are_replaced_without_a_copy(command):
     for value in ("0.05", "0.1") if command.startswith("export") else ("2", "3"):
         assert error_of(f"{command} {value} --out out") is None
