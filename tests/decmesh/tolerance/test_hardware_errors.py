@@ -1,5 +1,6 @@
 """A repeat and its saved scenario have the selected hardware errors, and differ in nothing else."""
 
+from dataclasses import replace
 from pathlib import Path
 from random import Random
 
@@ -38,9 +39,10 @@ def test_any_subset_can_be_saved(tmp_path: Path, legs: str, *, is_recorded: bool
         pytest.importorskip("mujoco")
     file, saved, random = tmp_path / "robot.toml", tmp_path / "saved.toml", Random(1)
     file.write_text(ERRORS + legs)
-    run = from_file(read_scenario(str(file)))
+    follow_up = False if legs else None  # That of two legs is slow.
+    run = replace(from_file(read_scenario(str(file))), follows=not legs)
     if is_recorded:
-        decmesh.run(file).save(tmp_path / "run")
+        decmesh.run(file, follow_up=follow_up).save(tmp_path / "run")
         run = from_recording(RunAnalysis(read_recording(tmp_path / "run")), SANDBOXED)
     factors = run.factors
     assert len(factors.errors) > 10 if legs else len(factors.errors) == 10
@@ -52,7 +54,7 @@ def test_any_subset_can_be_saved(tmp_path: Path, legs: str, *, is_recorded: bool
         assert list(map(left.table, left.errors)) == list(map(factors.table, selection))
         kept = factors.kept_errors(selection)
         assert scenario.boards == factors.hardware.in_scenario(run.scenario, kept).boards
-        if share == 0.3 and (is_recorded or not legs):  # A file's long follow-up is slow on legs.
+        if share == 0.3:
             outcome = run.repeat(selection)
             assert outcome is not None
-            assert outcome.state_sha256 == decmesh.run(saved).summary["state_sha256"]
+            assert outcome.state_sha256 == decmesh.run(saved).ticks.state_sha256

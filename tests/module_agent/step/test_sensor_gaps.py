@@ -5,32 +5,33 @@ import re
 
 import pytest
 
-from tests.commands import decmesh
-from tests.module_agent.step.projects import _cache, needs_compiler, project  # noqa: F401
+from module_agent.step.templates import write_template
+from tests.commands import ONLY_TICKS, decmesh
+from tests.module_agent.step.projects import needs_compiler, project  # noqa: F401
 
 # ruff: noqa: F811 - the fixture is imported
 
 pytestmark = [pytest.mark.slow, needs_compiler]
 
 
-def run_with_gap(folder, joint, sensor, at_s=0.95):
+def run_with_gap(folder, joint, sensor, at_s=0.95, *, follows=False):
     """Return the exit code and the summary of a run in which a sensor is off for 5 ms."""
     gap = f'joint="{joint}", sensor="{sensor}", fault="off", duration_s=0.005'
     event = f'event=[{{at_s={at_s}, do="sensor", {gap}}}]'
     options = "--twin", "--no-mcap", "--duration", "2", "--set", event, "--out", folder / "run"
-    done = decmesh("run", folder / "robot.toml", *options)
+    done = decmesh("run", folder / "robot.toml", *options, *(() if follows else ONLY_TICKS))
     return done.returncode, json.loads((folder / "run/summary.json").read_text())
 
 
 @pytest.mark.parametrize(("joint", "sensor"), [("hip", "imu"), ("knee", "encoder")])
 def test_one_leg_keeps_finite_torques(project, joint, sensor):
-    code, summary = run_with_gap(project, joint, sensor)
+    code, summary = run_with_gap(project, joint, sensor, follows=True)
     assert (code, summary["degraded"], summary["verdicts"]) == (0, [], [])
 
 
 @pytest.mark.parametrize("template", ["minimal", "network"])
 def test_a_board_keeps_voting_in_a_gap(tmp_path, template):
-    assert decmesh("firmware", tmp_path, "--template", template).returncode == 0
+    write_template(template, tmp_path)
     code, summary = run_with_gap(tmp_path, "knee", "encoder", at_s=0.998)
     assert (code, summary["degraded"], summary["verdicts"]) == (0, [], [])
 
@@ -47,11 +48,11 @@ def test_two_legs_keep_finite_torques(tmp_path, joint, sensor):
 
 @pytest.mark.parametrize("template", ["minimal", "network"])
 def test_a_board_that_restarts_during_a_cut_drives_its_joint(tmp_path, template):
-    assert decmesh("firmware", tmp_path, "--template", template).returncode == 0
+    write_template(template, tmp_path)
     cut = '{at_s=0.9, do="cut", link="knee-hip"}'
     restart = '{at_s=1, do="unplug", joint="knee", duration_s=0.02}'
     settings = "board.*.imu=true", "board.*.initial_deg=0.5", f"event=[{cut}, {restart}]"
-    options = "--twin", "--no-mcap", "--duration", "4", "--json"
+    options = "--twin", "--no-mcap", "--no-follow-up", "--duration", "4", "--json"
     done = decmesh("run", "robot.toml", *options, *(f"--set={s}" for s in settings), cwd=tmp_path)
     assert json.loads(done.stdout)["ending"] == "complete"
 

@@ -22,7 +22,7 @@ from protocol.process import stop_signals
 from protocol.robot.scenario import ScenarioError
 from tests.decmesh.launch import random_robots
 from tests.decmesh.launch.test_native_loop import bits
-from tests.module_agent.step.projects import _cache, needs_compiler  # noqa: F401
+from tests.module_agent.step.projects import needs_compiler
 
 pytestmark = [
     pytest.mark.slow,
@@ -102,9 +102,9 @@ def test_random_robots_have_the_motion_logs_and_faults_of_python_boards(legs, se
 )
 def test_the_gains_equal_those_of_a_python_board(keys, monkeypatch):
     keys = keys | {"controller": LAW, "run.duration_s": 0.3}
-    in_c = decmesh.run("paper", set=keys).summary["state_sha256"]
+    in_c = decmesh.run("paper", set=keys, follow_up=False).summary["state_sha256"]
     monkeypatch.setenv(BACKEND_VARIABLE, "python")
-    assert decmesh.run("paper", set=keys).summary["state_sha256"] == in_c
+    assert decmesh.run("paper", set=keys, follow_up=False).summary["state_sha256"] == in_c
 
 
 def test_python_skips_ordinary_ticks_also_in_a_watched_run(monkeypatch):
