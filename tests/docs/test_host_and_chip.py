@@ -8,7 +8,7 @@ import pytest
 import decmesh
 from tests.decmesh.emulation import needs_emulator
 from tests.docs.documents import CHAPTERS, section
-from tests.module_agent.step.projects import _cache, needs_compiler  # noqa: F401
+from tests.module_agent.step.projects import needs_compiler
 
 pytestmark = [
     pytest.mark.slow,

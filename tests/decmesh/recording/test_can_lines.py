@@ -14,7 +14,7 @@ from decmesh.metrics.network.line_loads import line_loads
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from tests.decmesh.emulation import needs_mujoco
-from tests.module_agent.step.projects import _cache, needs_compiler  # noqa: F401
+from tests.module_agent.step.projects import needs_compiler
 from tests.module_agent.step.test_network_template import CAN_RING, cli, written
 
 pytestmark = pytest.mark.slow

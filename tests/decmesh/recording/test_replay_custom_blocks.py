@@ -25,7 +25,7 @@ from tests.decmesh.native_runs import run_natively
 from tests.decmesh.recording.test_custom import PD_SERVO, Files
 from tests.decmesh.recording.test_replay_blocks import DURATION, REPLUG
 from tests.decmesh.spools import native_spool, run_to_spool
-from tests.module_agent.step.projects import _cache, needs_compiler  # noqa: F401
+from tests.module_agent.step.projects import needs_compiler
 
 pytestmark = [
     pytest.mark.slow,

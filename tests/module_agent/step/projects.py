@@ -10,9 +10,10 @@ from module_agent.step.templates import write_template
 needs_compiler = pytest.mark.skipif(not shutil.which("cc"), reason="needs a C compiler")
 
 
-@pytest.fixture(autouse=True)
-def _cache(monkeypatch, tmp_path_factory):
-    monkeypatch.setenv(CACHE, str(tmp_path_factory.getbasetemp() / "cache"))
+@pytest.fixture
+def _private_cache(monkeypatch, tmp_path_factory):
+    """For a test that touches or damages built files, which other workers may be using."""
+    monkeypatch.setenv(CACHE, str(tmp_path_factory.mktemp("private") / "cache"))
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ import decmesh
 from module_agent.mcu.demangling import without_parameters
 from module_agent.step import sources
 from protocol.robot.scenario import ScenarioError
-from tests.module_agent.step.projects import _cache, needs_compiler  # noqa: F401
+from tests.module_agent.step.projects import needs_compiler
 
 LAW = '#include "decmesh_servo.h"\n'
 

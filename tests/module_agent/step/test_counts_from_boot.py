@@ -16,7 +16,7 @@ from decmesh.tolerance.trials.trial import Trial
 from module_agent.step.templates import TWO_LEGS, write_template
 from protocol.robot.scenario import ScenarioError
 from tests.decmesh.emulation import needs_emulator
-from tests.module_agent.step.projects import _cache, needs_compiler, project  # noqa: F401
+from tests.module_agent.step.projects import needs_compiler, project  # noqa: F401
 
 # ruff: noqa: F811 - the fixture is imported
 pytestmark = [pytest.mark.slow, needs_compiler]

@@ -28,7 +28,7 @@ from module_agent.step.templates import write_template
 from protocol.robot.scenario import ScenarioError, canonical, decode
 from protocol.robot.step import StepSpec
 from tests.decmesh.emulation import needs_emulator
-from tests.module_agent.step.projects import _cache, needs_compiler, project  # noqa: F401
+from tests.module_agent.step.projects import _private_cache, needs_compiler, project  # noqa: F401
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -116,6 +116,7 @@ def test_after_random_edits_the_cache_gives_the_bytes_of_a_new_build(source, mon
         assert cached.read_bytes() == (source / "new.so").read_bytes(), name
 
 
+@pytest.mark.usefixtures("_private_cache")
 def test_an_unchanged_build_runs_no_compiler_and_a_damaged_one_is_replaced(source, monkeypatch):
     write(source / "board.c", f"#include <stdio.h>\n#define GAIN 1\n{GAIN}")
     with ThreadPoolExecutor(2) as pool:

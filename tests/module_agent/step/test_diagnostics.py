@@ -9,7 +9,7 @@ from decmesh.cli.scenarios import check
 from decmesh.recording.as_scenario import _needs
 from decmesh.scenario.load import load
 from protocol.robot.scenario import ScenarioError
-from tests.module_agent.step.projects import _cache, needs_compiler, project  # noqa: F401
+from tests.module_agent.step.projects import needs_compiler, project  # noqa: F401
 
 # ruff: noqa: F811 - the fixture is imported
 

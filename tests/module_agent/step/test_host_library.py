@@ -17,7 +17,7 @@ from module_agent.step.engines import build_engine
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import Readings
 from protocol.wire.user_frames import RECEIVED_MAX, SENT_MAX, UserFrame
-from tests.module_agent.step.projects import _cache, needs_compiler, project  # noqa: F401
+from tests.module_agent.step.projects import needs_compiler, project  # noqa: F401
 
 pytestmark = [pytest.mark.slow, needs_compiler]
 

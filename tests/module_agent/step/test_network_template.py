@@ -20,7 +20,7 @@ from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from tests.commands import ONLY_TICKS
 from tests.decmesh.emulation import needs_emulator, needs_mujoco
-from tests.module_agent.step.projects import _cache, needs_compiler  # noqa: F401
+from tests.module_agent.step.projects import needs_compiler
 
 pytestmark = [pytest.mark.slow, needs_compiler]
 

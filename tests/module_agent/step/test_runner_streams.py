@@ -12,7 +12,6 @@ from module_agent.step.engine import StepInputs
 from module_agent.step.engines import build_engine
 from protocol.robot.sensors import Readings
 from tests.commands import decmesh
-from tests.module_agent.step.projects import _cache  # noqa: F401
 
 pytestmark = [
     pytest.mark.slow,

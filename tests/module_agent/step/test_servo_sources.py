@@ -14,7 +14,7 @@ from decmesh.scenario.writing import toml
 from decmesh.sweep.runner import journal_key
 from protocol.robot.scenario import ScenarioError
 from tests.decmesh.emulation import needs_emulator
-from tests.module_agent.step.projects import _cache, needs_compiler  # noqa: F401
+from tests.module_agent.step.projects import needs_compiler
 
 pytestmark = [pytest.mark.slow, needs_compiler]
 

@@ -16,7 +16,7 @@ from decmesh.failure import FailedError
 from module_agent.step.build import SUPPORT
 from tests.decmesh.emulation import needs_emulator
 from tests.module_agent.mcu.test_build import PROJECT
-from tests.module_agent.step.projects import _cache, needs_compiler, project  # noqa: F401
+from tests.module_agent.step.projects import needs_compiler, project  # noqa: F401
 
 # ruff: noqa: F811 - the fixture is imported
 

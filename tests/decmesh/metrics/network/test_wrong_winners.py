@@ -10,7 +10,7 @@ import decmesh
 from decmesh.controller import Candidate, Vote
 from decmesh.metrics.network.wrong_winners import wrong_winner_line
 from tests.decmesh.metrics.network.test_lost_votes import Correct
-from tests.module_agent.step.projects import _cache, needs_compiler, project  # noqa: F401
+from tests.module_agent.step.projects import needs_compiler, project  # noqa: F401
 
 pytestmark = pytest.mark.slow
 DECISION = "out->enabled = own.best.board == config->board;"

@@ -9,7 +9,7 @@ from decmesh.studies.consensus.comparison import unlisted_neighbours_note, with_
 from decmesh.studies.consensus.network import run_batch, split_into_batches
 from decmesh.studies.consensus.variants import Variant, parse_buses, parse_protocols
 from module_agent.firmware.election.elector import urgency
-from tests.module_agent.step.projects import _cache, needs_compiler, project  # noqa: F401
+from tests.module_agent.step.projects import needs_compiler, project  # noqa: F401
 
 pytestmark = [needs_compiler, pytest.mark.slow]
 EPOCHS, SEED = 12, 3

@@ -16,7 +16,7 @@ from module_agent.step.serial_chip.packets import Kind, Packet, encode
 from module_agent.step.templates import write_template
 from protocol.robot.scenario import ScenarioError
 from tests.decmesh.emulation import needs_emulator
-from tests.module_agent.step.projects import _cache, needs_compiler  # noqa: F401
+from tests.module_agent.step.projects import needs_compiler
 from tests.module_agent.step.serial_chip.cable import Cable, needs_qemu
 
 pytestmark = [pytest.mark.slow, needs_compiler, needs_emulator, needs_qemu]
