@@ -124,7 +124,8 @@ def test_it_has_the_built_in_torques_on_a_new_robot(joints, top, settings, toler
     assert decmesh("new", "--joints", joints, "--out", file).returncode == ExitCode.OK
     settings = ["run.duration_s=0.35", *settings]
     run(folder, file, {top: PROGRAM}, *settings)
-    decmesh("run", file, "--twin", "--out", tmp_path / "twin", *(f"--set={s}" for s in settings))
+    options = "--twin", "--no-follow-up", "--out", tmp_path / "twin"
+    decmesh("run", file, *options, *(f"--set={s}" for s in settings))
     own, built_in = (load_run(each).ticks.torques_nm for each in (folder, tmp_path / "twin"))
     assert len(own) == 350
     assert abs(own - built_in).max() <= tolerance_nm

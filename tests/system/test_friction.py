@@ -16,7 +16,7 @@ ENGINES = ["built-in", "mujoco"]
 
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_joint_with_much_friction_sticks_and_the_run_replays(engine, tmp_path):
-    result = decmesh.run(decmesh.Scenario("paper", STUCK_KNEE | {"run.engine": engine}))
+    result = decmesh.run("paper", set=STUCK_KNEE | {"run.engine": engine}, follow_up=False)
     ankle_rad, knee_rad, _ = np.ptp(result.ticks.angles_rad, axis=0)
     assert knee_rad < 1e-6
     assert ankle_rad > 1e-3

@@ -36,7 +36,9 @@ def replay(path: Path) -> dict[str, object]:
 
 @pytest.mark.slow
 def test_the_recording_holds_the_stance_and_replays(tmp_path: Path) -> None:
-    result = decmesh.run("biped", set={"run.duration_s": 0.35, "event.0.at_s": 0.3})
+    result = decmesh.run(
+        "biped", set={"run.duration_s": 0.35, "event.0.at_s": 0.3}, follow_up=False
+    )
     result.save(tmp_path / "run")
     assert np.array_equal(read_recording(tmp_path / "run").trajectory.stance, result.ticks.stance)
     assert replay(tmp_path / "run")["identical"]

@@ -27,7 +27,7 @@ def test_the_page_receives_a_line_for_every_board():
 @pytest.mark.parametrize("modules", [12, 30])
 def test_lines_have_the_colours_of_the_epoch_strip(browser, tmp_path, modules):
     settings = {"body.modules": modules, "run.duration_s": 0.1}
-    decmesh.run("chain", set=settings).save(tmp_path / "run")
+    decmesh.run("chain", set=settings, follow_up=False).save(tmp_path / "run")
     with served_page(browser, recorded_source([tmp_path / "run"])) as page:
         browser.evaluate("import('./strip.js').then((strip) => { window.strip = strip; })")
         page.wait("window.strip")
@@ -44,7 +44,8 @@ def test_lines_have_the_colours_of_the_epoch_strip(browser, tmp_path, modules):
 @pytest.mark.slow
 @NEEDS_BROWSER
 def test_a_holder_has_a_line_while_it_is_selected(browser, tmp_path):
-    decmesh.run("biped", set={"run.duration_s": 0.1, "event": []}).save(tmp_path / "run")
+    settings = {"run.duration_s": 0.1, "event": []}
+    decmesh.run("biped", set=settings, follow_up=False).save(tmp_path / "run")
     with served_page(browser, recorded_source([tmp_path / "run"])) as page:
         page.wait_for(".outcome:is(.good, .warned, .bad)")
         chains = set(swatches(page))

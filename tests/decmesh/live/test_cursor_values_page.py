@@ -53,7 +53,7 @@ def scenario(tmp_path_factory):
 @pytest.fixture(scope="module")
 def folder(scenario):
     out = scenario.with_name("run")
-    decmesh("run", str(scenario), "--twin", "--out", str(out), "--set", BUS)
+    decmesh("run", str(scenario), "--twin", "--no-follow-up", "--out", str(out), "--set", BUS)
     return out
 
 
@@ -150,7 +150,7 @@ def test_no_value_of_another_tick_is_shown_while_a_request_is_under_way(browser,
 
 def test_a_shorter_recording_has_no_values_after_its_end(browser, scenario, folder, tmp_path):
     short = tmp_path / "short"
-    decmesh("run", str(scenario), "--twin", "--out", str(short), "--set", "run.duration_s=0.2")
+    decmesh("run", str(scenario), "--twin", "--no-follow-up", "--out", str(short), "--duration=0.2")
     with served_page(browser, recorded_source([short, folder])) as page:
         page.wait_for(".tl-signal")
         seek(page, 210)
@@ -162,7 +162,7 @@ def test_a_shorter_recording_has_no_values_after_its_end(browser, scenario, fold
 @pytest.mark.processes
 def test_a_running_robot_shows_only_values_of_the_stated_tick(browser, scenario, tmp_path):
     out = tmp_path / "run"
-    with live_run(browser, str(scenario), out, "--set", "run.duration_s=1.6") as page:
+    with live_run(browser, str(scenario), out, "--no-follow-up", "--duration=1.6") as page:
         page.step(200 - page.tick())
         page.step(1300)
         page.wait_for(".tl-lag", "at 1.")

@@ -34,7 +34,8 @@ SHADE = """(() => {
 
 
 def recorded(folder, scenario, duration_s, **settings):
-    decmesh.run(scenario, set={"run.duration_s": duration_s, **settings}).save(folder)
+    settings["run.duration_s"] = duration_s
+    decmesh.run(scenario, set=settings, follow_up=False).save(folder)
     return recorded_source([folder])
 
 
@@ -109,7 +110,8 @@ def test_a_large_signal_shows_the_digits_that_change(browser, tmp_path):
     (tmp_path / "counting_law.py").write_text(COUNTING_LAW)
     scenario = 'extends = "paper"\nboard.hip.controller = "counting_law:Law"\n'
     (tmp_path / "robot.toml").write_text(scenario)
-    command("run", "robot.toml", "--twin", "--duration=0.1", "--out=run", cwd=tmp_path)
+    options = "--twin", "--no-follow-up", "--duration=0.1", "--out=run"
+    command("run", "robot.toml", *options, cwd=tmp_path)
     with served_page(browser, recorded_source([tmp_path / "run"])) as page:
         browser.resize(1280, 1400)
         page.wait_for(".tl-signal .tl-value", "1000001")

@@ -20,7 +20,7 @@ def overlap(a, b):
 @pytest.mark.parametrize(("modules", "spare"), [(8, ["j1-j8"]), (12, ["j1-j3"]), (30, [])])
 def test_every_board_and_link_has_its_own_place(browser, tmp_path, modules, spare):
     settings = {"body.modules": modules, "run.duration_s": 0.1, "network.spare_links": spare}
-    decmesh.run("chain", set=settings).save(tmp_path / "run")
+    decmesh.run("chain", set=settings, follow_up=False).save(tmp_path / "run")
     with served_page(browser, recorded_source([tmp_path / "run"])) as page:
         page.wait_for(".outcome:is(.good, .warned, .bad)")
         check_fits(page, REGIONS)

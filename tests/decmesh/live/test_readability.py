@@ -19,7 +19,7 @@ HEALTH_STATES = ("running", "starting", "degraded", "impaired", "shut-down", "fa
 @pytest.fixture(scope="module", params=["paper", "biped"])
 def folder(request, tmp_path_factory):
     path = tmp_path_factory.mktemp("runs") / request.param
-    short = ["--set", "run.duration_s=0.2", "--set", "event=[]"]
+    short = ["--set", "run.duration_s=0.2", "--set", "event=[]", "--no-follow-up"]
     result = decmesh("run", request.param, "--twin", *short, "--out", path)
     assert (path / "run.mcap").exists(), result.stderr
     return path
