@@ -25,6 +25,7 @@ STARTING = "The robot is starting…"
 
 def main() -> None:
     """Serve the page for each run that the launcher announces."""
+    os.environ["TTY_COMPATIBLE"] = "0"  # A progress bar would mix with the launcher's result.
     folders: SimpleQueue[str] = SimpleQueue()
     folders.put(sys.argv[1])
     stop_on_signals()
