@@ -75,7 +75,8 @@ def _noting_missing_content(
     noted = set()
     for frame in frames:
         link = frame.sender, frame.receiver
-        if frame.size_bytes is None and frame.vote and link not in noted:
+        is_unknown = frame.size_bytes is None and (frame.vote or external.issuperset(link))
+        if is_unknown and link not in noted:
             noted.add(link)
             cause = (
                 "are external programs, so the content of their frames is not recorded"
