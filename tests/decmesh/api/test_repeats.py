@@ -72,9 +72,8 @@ def knobs(monkeypatch):
     sys.modules.pop("later_knobs", None)
 
 
-@pytest.mark.parametrize("keys", [SHORT, CUSTOM, CUSTOM | {"require": ["fell == 0"]}])
-def test_only_the_verdict_simulates_a_follow_up_and_only_once(follow_ups, keys):
-    result = decmesh.run("paper", set=keys)
+def test_only_the_verdict_simulates_a_follow_up_of_built_in_boards_and_only_once(follow_ups):
+    result = decmesh.run("paper", set=SHORT)
     _ = result.ticks, result.epochs, result.latency, result.time_to_leader, result.indices
     _ = result.events, result.fell, result.ending, dict(result.measures), result.figure()
     assert not follow_ups
@@ -85,11 +84,11 @@ def test_only_the_verdict_simulates_a_follow_up_and_only_once(follow_ups, keys):
     assert len(follow_ups) == 1
 
 
-def test_a_stepped_robot_defers_its_follow_up(follow_ups):
+def test_custom_code_is_followed_up_at_once_and_only_once(follow_ups):
     robot = decmesh.Robot("paper", set=CUSTOM)
     robot.step(200)
     result = robot.result()
-    assert not follow_ups
+    assert len(follow_ups) == 1
     assert (result.status, len(follow_ups)) == ("pass", 1)
 
 
@@ -115,9 +114,8 @@ def test_without_a_follow_up_the_result_says_so(follow_ups, monkeypatch):
 def test_a_later_change_does_not_fail_a_healthy_run(monkeypatch, change):
     result = decmesh.run("paper", set=CUSTOM)
     change(monkeypatch)
-    with pytest.warns(UserWarning, match="changed since the run"):
-        assert result.status == "pass"
-    assert ONLY_THE_RUN in repr(result)
+    assert result.status == "pass"
+    assert ONLY_THE_RUN not in repr(result)
 
 
 def test_a_requested_follow_up_precedes_a_change(monkeypatch):
@@ -135,11 +133,10 @@ def test_a_named_class_is_followed_up_with_the_assignments_of_its_run(knobs):
     assert [result.status for result in results] == ["pass", "fail", "pass"]
 
 
-def test_an_edited_module_limits_the_verdict_to_the_run(knobs):
+def test_a_later_edit_of_a_module_hides_no_failure(knobs):
     result = decmesh.run("paper", set=NAMED)
     knobs.write_text("SCALE = 1.00\n")
-    with pytest.warns(UserWarning, match="changed since the run"):
-        assert ONLY_THE_RUN in repr(result)
+    assert result.status == "fail"
 
 
 def test_only_a_pass_is_true():
