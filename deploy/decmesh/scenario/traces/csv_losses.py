@@ -17,6 +17,7 @@ _NETWORK = re.compile(
     r"|connectivity|f?ping|icmp|tcp|udp|zenoh|packet)\d*(?:_|$)"
     r"|^(?:net_link|link|net)_?\d*$"  # Only alone: `base_link` and `net_force` describe the robot.
 )
+_CODE = re.compile(r"(?:(?:exit|return|http|response|error)_?)?code|rc|errno")
 _ERROR = re.compile(r"err(?:or)?")
 _SUCCESS = re.compile(
     r"(?:is_|ping_?)?(?:ok|success(?:ful)?|succeeded|reachable|alive|up|received|replied|reply)"
@@ -58,6 +59,7 @@ def failed_rows(
         key, name = column_key(table.names[column]), table.names[column][:40]
         cells = [row.cell(column) for row in table.rows]
         states = _states(key, set(cells))
+        _check_codes(table, column, undelayed)
         if set(states.values()) == {None}:
             _check_unknown_marks(table, column, delay)
             continue
@@ -85,6 +87,19 @@ def failed_rows(
                 " loss"
             )
     return failed, is_marked
+
+
+def _check_codes(table: NumberTable, column: int, undelayed: set[int]) -> None:
+    """Reject status codes that differ between rows with a delay, because a refusal has one too."""
+    key = column_key(table.names[column])
+    stem = re.sub("_?code$", "", key)
+    is_status = _STATUS.fullmatch(stem) and _describes_link(stem) and key != "state"
+    if not (is_status or _CODE.fullmatch(key)):
+        return
+    rows = {row.cell(column): i for i, row in enumerate(table.rows) if i not in undelayed}
+    if len(rows.keys() - _NOTHING) > 1 and (codes := sorted(filter(is_number, rows))):
+        fix = "write 'timeout' for a loss and 'ok' for a reply in a column status, or remove it"
+        raise table.error(rows[codes[-1]], column, f"can mark a failed request; {fix}")
 
 
 def _check_unknown_marks(table: NumberTable, column: int, delay: int) -> None:
