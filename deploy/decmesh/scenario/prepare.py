@@ -12,7 +12,7 @@ from typing import NamedTuple
 from decmesh.extras import require_zstd
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.messages.replaced_lists import Layers, assigned_layers, setting_layers
-from decmesh.scenario.notes import Note, event_notes, file_notes, key_notes, run_notes
+from decmesh.scenario.notes import Note, file_notes, key_notes, run_notes
 from decmesh.scenario.option_setting import OptionSetting
 from decmesh.scenario.reading import WrittenScenario, read_layers, read_scenario
 from decmesh.scenario.user_code.controllers import MayImport
@@ -55,7 +55,6 @@ class Prepared(NamedTuple):
             *file_notes(self.layers, tables),
             *key_notes(tables, self.use, has_programs=bool(scenario.rig.commands)),
             *run_notes(scenario, self.settings, self.use),
-            *event_notes(scenario, self.written, self.use),
         )
         return [note for note in dict.fromkeys(notes) if note.topic not in self.use.varied]
 

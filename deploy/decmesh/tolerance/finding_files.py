@@ -6,7 +6,6 @@ from functools import partial
 from pathlib import Path
 
 from decmesh.metrics.judging.repeatability import Difference
-from decmesh.scenario.messages.shortened_faults import FINDING_HEADER
 from decmesh.tabular.confidence import clopper_pearson
 from decmesh.tolerance.finding_folder import FindingFolder
 from decmesh.tolerance.plans.claims import Claim
@@ -72,7 +71,7 @@ class Findings:
     def _write(self, name: str, plan: Plan, outcome: TrialResult, text: str) -> Finding:
         faults = describe_plan(plan, self._subject.tick_s)
         added = "; ".join(faults) or "nothing"
-        comment = f"{FINDING_HEADER}{added}\n# Fails with: {', '.join(outcome.kinds)}\n"
+        comment = f"# Added: {added}\n# Fails with: {', '.join(outcome.kinds)}\n"
         messages, difference = [problem.message for problem in outcome.problems], None
         if ERROR not in outcome.kinds:  # Code that hung or ended its worker gets no second run.
             difference = self._difference(plan._replace(length=outcome.length))
