@@ -17,6 +17,7 @@
 #undef _FILE_OFFSET_BITS /* With these, the headers rename or define the functions. */
 #undef _TIME_BITS
 #undef _FORTIFY_SOURCE
+#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -29,6 +30,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #ifdef __linux__
@@ -40,10 +42,11 @@
 #define SIZED(X, bits) \
   X(open##bits) X(openat##bits) X(__open##bits##_2) X(__openat##bits##_2) \
   X(creat##bits) X(fopen##bits) X(freopen##bits) X(truncate##bits) X(stat##bits) \
-  X(lstat##bits) X(mkstemp##bits)
+  X(lstat##bits) X(statvfs##bits) X(mkstemp##bits)
 #define OTHERS(X) \
   X(access) X(chdir) X(remove) X(unlink) X(unlinkat) X(rmdir) X(rename) X(renameat) X(renameat2) \
-  X(mkdir) X(chmod) X(symlink) X(symlinkat) X(readlink) X(link) X(system) X(popen)
+  X(mkdir) X(opendir) X(chmod) X(fchmodat) X(symlink) X(symlinkat) X(readlink) X(link) X(system) \
+  X(popen)
 #define EACH_FUNCTION(X) SIZED(X, ) SIZED(X, 64) OTHERS(X)
 // clang-format on
 #define DECLARE(function) static void *next_##function;
@@ -72,6 +75,14 @@ __attribute__((constructor)) static void prepare(void) {
 #define PATH(path, use) PATH_AT(AT_FDCWD, path, use)
 #define PRINT(buffer, ...) (snprintf(buffer, PATH_MAX, __VA_ARGS__) < PATH_MAX)
 
+#ifdef __GLIBC__
+/* The C library's realpath. An older dlsym gives a version of it that rejects NULL. */
+char *__realpath_chk(const char *path, char *real, size_t size);
+#define real_path(path, real) __realpath_chk(path, real, PATH_MAX)
+#else
+#define real_path realpath
+#endif
+
 /* The use of a path: whether a call changes it, and whether it means a final link itself. */
 enum { READ = 0, CHANGE = 1, READ_ENTRY = 2, CHANGE_ENTRY = CHANGE | READ_ENTRY };
 enum { LINKS_MAX = 8 };
@@ -99,16 +110,16 @@ static int resolve(const char *path, int follows, char *real, int *links) {
   if (!PRINT(start, "%s", path) || !PRINT(end, "%s", path))
     return 0;
   const char *folder = dirname(start), *name = basename(end);
-  if ((!strcmp(name, "/") || !strcmp(name, ".") || !strcmp(name, "..")) && realpath(path, real))
+  if ((!strcmp(name, "/") || !strcmp(name, ".") || !strcmp(name, "..")) && real_path(path, real))
     return 1;
-  if (!strcmp(folder, path) || !(realpath(folder, parent) || resolve(folder, 1, parent, links)))
+  if (!strcmp(folder, path) || !(real_path(folder, parent) || resolve(folder, 1, parent, links)))
     return 0;
   if (!PRINT(real, "%s/%s", parent[1] ? parent : "", name))
     return 0;
   if (!follows)
     return 1;
   if (!has_copy(real, start, end))
-    return !realpath(real, start) || PRINT(real, "%s", start);
+    return !real_path(real, start) || PRINT(real, "%s", start);
   if (!read_link(end, start))
     return 1;
   return ++*links <= LINKS_MAX && PRINT(end, "%s/%s", *start == '/' ? "" : parent, start) &&
@@ -237,6 +248,9 @@ static int changes_file(int flags) {
   int lstat##bits(const char *path, struct stat##bits *status) {                                   \
     return REAL(lstat##bits)(PATH(path, READ_ENTRY), status);                                      \
   }                                                                                                \
+  int statvfs##bits(const char *path, struct statvfs##bits *status) {                              \
+    return REAL(statvfs##bits)(PATH(path, READ), status);                                          \
+  }                                                                                                \
   int mkstemp##bits(char *path) { return moved_to_copy(REAL(mkstemp##bits)(path), path); }
 
 /* The C library creates a temporary file without these functions. */
@@ -251,16 +265,27 @@ static int moved_to_copy(int descriptor, const char *path) {
 DEFINE_FOR()
 #ifdef __GLIBC__
 DEFINE_FOR(64)
+
+/* Only a path that the repeat has created leads to its copy, which has other neighbours. */
+char *realpath(const char *path, char *real) {
+  char *found = real_path(path, real);
+  return found ? found : real_path(PATH(path, READ), real);
+}
 #endif
 
 int access(const char *path, int mode) { return REAL(access)(PATH(path, READ), mode); }
 int chdir(const char *path) { return REAL(chdir)(PATH(path, READ)); }
+DIR *opendir(const char *path) { return REAL(opendir)(PATH(path, READ)); }
 int chmod(const char *path, mode_t mode) { return REAL(chmod)(PATH(path, CHANGE), mode); }
 int remove(const char *path) { return REAL(remove)(PATH(path, CHANGE_ENTRY)); }
 int unlink(const char *path) { return REAL(unlink)(PATH(path, CHANGE_ENTRY)); }
 int rmdir(const char *path) { return REAL(rmdir)(PATH(path, CHANGE_ENTRY)); }
 int rename(const char *from, const char *to) {
   return REAL(rename)(PATH(from, CHANGE_ENTRY), PATH(to, CHANGE_ENTRY));
+}
+
+int fchmodat(int folder, const char *path, mode_t mode, int flags) {
+  return REAL(fchmodat)(folder, PATH_AT(folder, path, CHANGE), mode, flags);
 }
 
 int unlinkat(int folder, const char *path, int flags) {
