@@ -58,7 +58,7 @@ def scaled_scenario(
     def build(servos: Servos) -> Scenario:
         return resolved(WrittenScenario(Path("body"), tomllib.loads(text(servos)()), []))
 
-    damping_s = _typical_damping_s(segments, two_legs=two_legs) if parts == "typical" else DAMPING_S
+    damping_s = TYPICAL_LEGS_DAMPING_S if two_legs else _planar_damping_s(segments, parts)
     choice = rated(build, _scaled_servos(segments, stature_m, damping_s))
     if not choice.accepted:
         one_tick_per_hop = [delay_ms for delay_ms in DELAYS_MS if delay_ms >= len(segments) - 1]
@@ -67,11 +67,9 @@ def scaled_scenario(
     return partial(text(choice.servos), parts=tables)
 
 
-def _typical_damping_s(segments: Sequence[BodySegment], *, two_legs: bool) -> Mapping[str, float]:
-    if two_legs:
-        return TYPICAL_LEGS_DAMPING_S
-    joints = [segment.joint for segment in segments]
-    return TYPICAL_NECK_DAMPING_S if joints == ["ankle", "hip", "neck"] else DAMPING_S
+def _planar_damping_s(segments: Sequence[BodySegment], parts: Parts) -> Mapping[str, float]:
+    has_neck = [segment.joint for segment in segments] == ["ankle", "hip", "neck"]
+    return TYPICAL_NECK_DAMPING_S if has_neck and parts == "typical" else DAMPING_S
 
 
 def _scaled_servos(
