@@ -41,9 +41,9 @@ def test_a_drift_that_is_harmless_for_20_s_fails_by_its_end():
     assert (analysis.status, analysis.follow_up.simulated_s) == ("fail", 123.0)
 
 
-def test_a_fault_beyond_the_longest_follow_up_counts_as_permanent():
+def test_a_fault_beyond_the_longest_follow_up_is_followed_that_long():
     analysis = analysed(DRIFT.format(0.02), 400)
-    assert (analysis.status, analysis.follow_up.simulated_s) == ("pass", 20.0)
+    assert (analysis.status, analysis.follow_up.simulated_s) == ("fail", 304.0)
 
 
 @pytest.mark.parametrize(
