@@ -4,20 +4,17 @@ Healthy laws differ too: they have noise, or save what they have learnt. So only
 code has read and not written counts, and only a command with a journal observes those.
 """
 
-from collections.abc import Collection
-
 from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.sweep.user_inputs import edited_inputs
 
 
-def unless_edited(found: FollowUp, allowed: Collection[str]) -> FollowUp:
-    """Withdraw the pass of a differing follow-up that had other inputs. Failures still count.
+def withdrawn_if_edited(found: FollowUp) -> FollowUp | None:
+    """Withdraw the result of a differing follow-up; None unless it had other inputs.
 
     Call it in the process of the follow-up, where a law may have saved a file when it was freed.
     """
-    fails = found.is_fatal or any(problem.kind not in allowed for problem in found.problems)
-    if fails or not (edited := edited_inputs()):
-        return found
+    if not (edited := edited_inputs()):
+        return None
     others = f" and {len(edited) - 1} more" if edited[1:] else ""
     return FollowUp(
         found.simulated_s,

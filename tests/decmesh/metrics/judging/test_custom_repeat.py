@@ -158,6 +158,17 @@ def test_robots_that_stand_only_in_the_copy_fail_with_one_note(folder):
     assert "2 failed" in done.stdout
 
 
+@pytest.mark.parametrize("failure", ["False", "1 / 0"])
+@pytest.mark.parametrize("command", [("run", "--twin", "--no-mcap"), ("test",)])
+def test_a_failure_only_in_a_repeat_is_inconclusive(folder, failure, command):
+    write_robot(f"(RUNNER_FOLDERS.get() is None or {failure})", "run.duration_s = 0.05")
+    law = Path("law.py")
+    law.write_text(f"from protocol.process.runner_files import RUNNER_FOLDERS{law.read_text()}")
+    done = decmesh(command[0], "robot.toml", *command[1:], cwd=folder)
+    assert done.returncode == 25
+    assert "only in a repeat" in " ".join(done.stdout.split())
+
+
 @pytest.mark.parametrize(("is_stable", "note_count"), [("False", 0), (IS_COPY, 1)])
 def test_explain_repeats_the_fall_and_keeps_its_log(folder, is_stable, note_count):
     write_robot(

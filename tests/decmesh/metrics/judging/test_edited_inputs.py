@@ -32,12 +32,12 @@ class Law:
     [
         ("os.system('echo 300 > gain.txt')", Status.INCONCLUSIVE),
         ("os.system('echo 220.01 > gain.txt')", Status.INCONCLUSIVE),
-        ("os.system('echo -10 > gain.txt')", Status.FAIL),
+        ("os.system('echo -10 > gain.txt')", Status.INCONCLUSIVE),
         ("os.system('echo 220.00 > gain.txt')", Status.PASS),
         ("Path('gain.txt').write_text('300')", Status.PASS),
     ],
 )
-def test_only_the_edit_of_another_writer_withdraws_a_pass(tmp_path, monkeypatch, action, status):
+def test_only_the_edit_of_another_writer_withdraws_a_result(tmp_path, monkeypatch, action, status):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "law.py").write_text(LAW.format(action=action))
     (tmp_path / "gain.txt").write_text("220")
