@@ -42,7 +42,7 @@
 #define SIZED(X, bits) \
   X(open##bits) X(openat##bits) X(__open##bits##_2) X(__openat##bits##_2) \
   X(creat##bits) X(fopen##bits) X(freopen##bits) X(truncate##bits) X(stat##bits) \
-  X(lstat##bits) X(statvfs##bits) X(mkstemp##bits)
+  X(lstat##bits) X(statvfs##bits) X(mkostemps##bits)
 #define OTHERS(X) \
   X(access) X(chdir) X(remove) X(unlink) X(unlinkat) X(rmdir) X(rename) X(renameat) X(renameat2) \
   X(mkdir) X(opendir) X(chmod) X(fchmodat) X(symlink) X(symlinkat) X(readlink) X(link) X(system) \
@@ -144,12 +144,16 @@ static void copy_file(const char *real, const char *copy, mode_t mode) {
   sigprocmask(SIG_SETMASK, &before, NULL);
 }
 
-/* Returns the type of the folder of a resolved path as the repeat sees it; 0 if it is absent. */
+static const char *redirected(int folder, const char *path, int use, char *copy);
+
+/* Returns the type of the folder of a resolved path as the repeat sees it; 0 if it is absent.
+ * Before 2.33, glibc exports no stat. */
 static mode_t folder_type(const char *real) {
   char folder[PATH_MAX];
   struct stat status;
-  return PRINT(folder, "%s", real) && stat(dirname(folder), &status) == 0 ? status.st_mode & S_IFMT
-                                                                          : 0;
+  if (!PRINT(folder, "%s", real) || fstatat(AT_FDCWD, PATH(dirname(folder), READ), &status, 0) != 0)
+    return 0;
+  return status.st_mode & S_IFMT;
 }
 
 static void make_copy(const char *real, const char *copy, mode_t mode) {
@@ -251,15 +255,20 @@ static int changes_file(int flags) {
   int statvfs##bits(const char *path, struct statvfs##bits *status) {                              \
     return REAL(statvfs##bits)(PATH(path, READ), status);                                          \
   }                                                                                                \
-  int mkstemp##bits(char *path) { return moved_to_copy(REAL(mkstemp##bits)(path), path); }
+  int mkostemps##bits(char *path, int suffix, int flags) {                                         \
+    return moved_to_copy(REAL(mkostemps##bits)(path, suffix, flags), path, flags);                 \
+  }                                                                                                \
+  int mkostemp##bits(char *path, int flags) { return mkostemps##bits(path, 0, flags); }            \
+  int mkstemps##bits(char *path, int suffix) { return mkostemps##bits(path, suffix, 0); }          \
+  int mkstemp##bits(char *path) { return mkostemps##bits(path, 0, 0); }
 
 /* The C library creates a temporary file without these functions. */
-static int moved_to_copy(int descriptor, const char *path) {
+static int moved_to_copy(int descriptor, const char *path, int flags) {
   if (descriptor < 0 || PATH(path, CHANGE) == path)
     return descriptor;
   close(descriptor);
   REAL(unlink)(path);
-  return open(path, O_RDWR);
+  return open(path, O_RDWR | (flags & (O_APPEND | O_CLOEXEC | O_SYNC)));
 }
 
 DEFINE_FOR()

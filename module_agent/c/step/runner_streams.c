@@ -3,8 +3,8 @@
  *
  * C++ has no list of its open streams, so this file keeps one for libstdc++ on Linux.
  * 1. The runner's definitions of these members of std::basic_filebuf precede the library's.
- * 2. A buffer enters the list when it is written, because a stream can move after its opening.
- *    Text that moves within its step waits for the next write.
+ * 2. A buffer enters the list when it is written, or when another one is moved into it. Text that
+ *    is swapped within its step waits for the next write.
  * 3. It leaves in the destructor of its member __basic_file, which no compiler can inline.
  * 4. Streams have no lock, so a buffer also leaves when another thread writes it.
  *
@@ -72,7 +72,7 @@ static void set_listed(void *address, sync_t *sync) {
   release_lock();
 }
 
-/* Defines a virtual member that writes. Each first write to a buffer calls one of them. */
+/* Defines a member that writes or moves. The first text of a buffer arrives by one of them. */
 #define DEFINE_WRITER(type, result, name, member, parameters, arguments)                           \
   result name##_##type parameters __asm__(FILEBUF(type, member));                                  \
   result name##_##type parameters {                                                                \
@@ -84,6 +84,8 @@ static void set_listed(void *address, sync_t *sync) {
 
 DEFINE_WRITER(c, int, overflow, "8overflowEi", (void *buffer, int last), (buffer, last))
 DEFINE_WRITER(w, wint_t, overflow, "8overflowEj", (void *buffer, wint_t last), (buffer, last))
+DEFINE_WRITER(c, void *, construct, "C1EOS2_", (void *buffer, void *from), (buffer, from))
+DEFINE_WRITER(c, void *, assign, "aSEOS2_", (void *buffer, void *from), (buffer, from))
 #ifdef __LP64__
 #define STREAMSIZE "l"
 #else
