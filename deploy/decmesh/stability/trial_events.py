@@ -2,7 +2,7 @@
 
 from operator import attrgetter
 
-from decmesh.stability.late_links import lasting_delays, late_ticks
+from decmesh.stability.late_links import lasting_delays
 from protocol.robot.events import IN_TICKS, LinkChange, Plug, Unplug
 from protocol.robot.link_traces import PARAMETERS, LinkTraces
 from protocol.robot.modules import Attach
@@ -54,10 +54,9 @@ def omitted_events(scenario: Scenario) -> list[ScenarioEvent]:
 def _partition(scenario: Scenario) -> tuple[list[ScenarioEvent], list[ScenarioEvent]]:
     """Return the events that a trial run has unchanged, and the others."""
     traces, ticks = LinkTraces(scenario), trial_ticks(scenario)
-    replays_traces = bool(traces.steps and late_ticks(scenario))
     kept, others = list[ScenarioEvent](), list[ScenarioEvent]()
     for event in scenario.events:
-        is_step = replays_traces and traces.is_step(event.tick, event.command)
+        is_step = traces.is_step(event.tick, event.command)
         is_reached = event.tick < ticks or scenario.run.ticks <= ticks
         is_kept = is_reached and (is_step or changes_module(scenario, event))
         (kept if is_kept else others).append(event)

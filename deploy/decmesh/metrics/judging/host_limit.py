@@ -94,8 +94,10 @@ def _problem(run: RunMetrics, timing: RealtimeKeys, failures: Sequence[Reason]) 
 
 def _only_misses_fail(run: RunMetrics) -> bool:
     """Return whether missed deadlines explain all elections that failed without a fault."""
-    failures = (part.election_failures for part in run.legs.values() or [run])
-    return all(each.is_due_to_misses for each in failures if each and each.is_unprovoked)
+    failures = [each for part in run.legs.values() or [run] if (each := part.election_failures)]
+    if any(each.links_fail_most for each in failures):
+        return False
+    return all(each.is_due_to_misses for each in failures if each.is_unprovoked)
 
 
 def _follows_fault(metrics: RunMetrics, kinds: Sequence[str]) -> bool:

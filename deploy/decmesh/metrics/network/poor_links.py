@@ -1,0 +1,62 @@
+"""The conditions of a scenario's links excuse some failed elections, but not most.
+
+The loss, delay and traces that links have from start to end describe the robot's network. Events
+and dead links do not, so the failures that they or other faults touch are left out. The rest must
+outnumber the correct elections by more than chance: 5 of 5, 15 of 20, or 59 of 100. The trials of
+`stress` and of claims ask whether the robot stands, and do not apply this rule.
+"""
+
+from collections.abc import Iterator
+
+from decmesh.metrics.injected.faults import Fault, dead_or_perfect, faulty_links
+from decmesh.metrics.injected.history import fault_history
+from decmesh.metrics.network.election_recovery import START, reaction_ticks
+from decmesh.metrics.network.election_suspects import Suspect, Suspects, prolonged
+from decmesh.metrics.network.failed_elections import FailedElections
+from decmesh.metrics.network.touched_elections import Reach, attribute_touched
+from decmesh.recording.epochs import Epochs
+from decmesh.recording.realtime_times import RealtimeTimes
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.columns import Flags
+from decmesh.tabular.confidence import upper_bound
+from protocol.robot.events import PERFECT
+from protocol.robot.link_conditions import late_ticks_max, loss_rate
+
+MORE_ROUNDS = "these links need more election.rounds; see decmesh check"
+
+
+def links_fail_most(
+    run: Trajectory,
+    epochs: Epochs,
+    suspects: Suspects,
+    times: RealtimeTimes | None,
+    paused: Flags | None,
+) -> bool:
+    """Return whether most elections failed with no other excuse than the links' conditions."""
+    failed, scenario = FailedElections(run, epochs), run.scenario
+    correct = len(epochs.number) - len(failed.rows)
+    if len(failed.rows) <= correct or not (suspects.losses or suspects.delays):
+        return False
+    events, after_ticks = [*_link_events(run)], scenario.election.period_ticks
+    if scenario.has_custom_election:  # It gets time to recover.
+        events, after_ticks = [*events, Suspect(START)], reaction_ticks(run)
+    failed.attribute(prolonged(events, after_ticks))
+    reach = Reach(failed.unexplained, after_ticks=after_ticks)
+    attribute_touched(failed, suspects._replace(losses=[], delays=[]), reach, paused)
+    failed.attribute_to_misses(times)
+    rest = int((failed.unexplained & ~epochs.stale[failed.rows]).sum())
+    return rest > correct and 2.0 * upper_bound(correct, correct + rest) < 1.0
+
+
+def _link_events(run: Trajectory) -> Iterator[Suspect]:
+    """Yield the link faults that begin with an event, are healed or lose every frame."""
+    for dead in faulty_links(run, dead_or_perfect, with_traces=False):
+        yield Suspect(dead.fault, pairs=dead.pairs)
+    links = fault_history(run).links
+    healed = {fault for heal in links.heals for fault in heal.faults}
+    for each in links.faults:
+        if not each.is_initial or each in healed:
+            link = PERFECT._replace(**each.command.changes)
+            fault = Fault(each.tick, min(max(each.end_ticks.values()), run.end_tick), "")
+            loss = None if late_ticks_max(link) else loss_rate(link)
+            yield Suspect(fault, pairs=tuple({pair for pair, _ in each.end_ticks}), loss=loss)
