@@ -1,13 +1,19 @@
 """The inverse dynamics agree with the plant's force plate, however the ankle is held."""
 
+import re
+
 import numpy as np
 import pytest
 
 from decmesh.launch.twin import Twin
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.posture.ground_reaction import ground_reaction
 from decmesh.metrics.posture.sole_needed import sole_needed
 from decmesh.scenario.load import load
+from tests import commands
 from tests.decmesh import recordings
+from tests.decmesh.emulation import needs_mujoco
 
 SHORT = "run.duration_s=0.4"
 MOVE = 'stimulus={kind="raised-cosine", out_s=0.2}'
@@ -61,3 +67,52 @@ def test_a_time_range_includes_a_push_that_began_before_it():
     run = recordings.run("paper", PUSH, SHORT)
     part = ground_reaction(run.rows(slice(150, 250)))
     assert part.ankle_nm == pytest.approx(ground_reaction(run).ankle_nm[150:250])
+
+
+KNEE_STOP = "board.knee.stops.high_deg=0"
+HIP_BRAKE = "unattended.how=braked", UNPLUG.replace('"ankle"', '"hip", duration_s=0.2')
+ENGINES = ["built-in", pytest.param("mujoco", marks=needs_mujoco)]
+
+
+@pytest.fixture(scope="module")
+def human(tmp_path_factory):
+    file = tmp_path_factory.mktemp("body") / "robot.toml"
+    assert commands.decmesh("new", "--out", file).returncode == 0
+    return str(file)
+
+
+def sole_warnings(name, *settings):
+    run = recordings.run(name, "run.duration_s=0.8", *settings)
+    verdicts = RunAnalysis(run, follow_up=FollowUpPolicy.NEVER).verdicts
+    return [each.message for each in verdicts if each.kind == "sole-exceeded"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("impact", [(KNEE_STOP,), HIP_BRAKE], ids=["stop", "brake"])
+def test_an_impact_does_not_exceed_the_sole(impact, engine, human):
+    assert sole_warnings(human, *impact, f"run.engine={engine}") == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize(
+    "settings",
+    [
+        (KNEE_STOP, "failsafe.mode=basic", "board.ankle.foot.ahead_m=0.06"),
+        ("unattended.how=braked", UNPLUG.replace('"ankle"', '"ankle", duration_s=0.2')),
+    ],
+    ids=["short foot", "rigid ankle"],
+)
+def test_a_foot_that_tips_beyond_an_impact_exceeds_it(settings, engine, human):
+    assert sole_warnings(human, *settings, f"run.engine={engine}")
+
+
+@pytest.mark.quick_cases(0)
+@pytest.mark.parametrize("excess_m", [2e-5, 3e-4, 2e-3])
+def test_the_warning_shows_even_a_small_excess(excess_m):
+    needed_m = sole_needed(recordings.run("paper", "run.duration_s=0.8", PUSH)).behind_m
+    sole = f"board.ankle.foot={{ahead_m=0.5, behind_m={needed_m - excess_m}}}"
+    (message,) = sole_warnings("paper", PUSH, sole)
+    _, behind_cm, _, heel_cm = map(float, re.findall(r"([\d.]+) cm", message))
+    assert behind_cm > heel_cm
