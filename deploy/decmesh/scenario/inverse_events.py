@@ -16,6 +16,7 @@ from decmesh.scenario.inverse_tables import fault_keys, link_keys, module_table
 from decmesh.scenario.link_names import named_pairs
 from decmesh.scenario.load import event_context_of
 from decmesh.scenario.pushes import force_and_direction
+from decmesh.scenario.queue_delays import stated_ticks
 from decmesh.scenario.schema.event_commands import EventContext, commands
 from decmesh.scenario.schema.event_tables import AnyEvent
 from decmesh.scenario.schema.fault_amount import amount_of
@@ -57,7 +58,7 @@ def event_tables(
 ) -> Iterator[tuple[Table, Command]]:
     """Yield a table for each command. A fault and its end become one, with `duration_s`."""
     context, tick_s = event_context_of(scenario), scenario.run.tick_s
-    ends, merged = _end_indices(schedule, scenario), set()
+    ends, merged, stated = _end_indices(schedule, scenario), set(), stated_ticks(schedule)
     for index, (tick, command) in enumerate(schedule):
         if index in merged:
             continue
@@ -68,7 +69,7 @@ def event_tables(
             timed = table | {"duration_s": duration(end[0] - tick, tick_s)}
             if _resolves_to(timed, [(tick, command), end], scenario, context):
                 merged.add(ends[index])
-                yield timed, command
+                yield table | {"duration_s": duration(stated(index, ends[index]), tick_s)}, command
                 continue
         if not _resolves_to(table, [(tick, command)], scenario, context):
             table = time_key | {"do": "command", "command": json.dumps(events.values_of(command))}

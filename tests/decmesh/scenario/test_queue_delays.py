@@ -1,11 +1,20 @@
-"""Faults keep their durations when the commands of a group delay their starts."""
+"""Faults keep their durations when other commands delay their starts."""
+
+import warnings
+from random import Random
 
 import pytest
 
 import decmesh
-from protocol.robot.events import Plug, Unplug
+from decmesh.recording.as_scenario import saved_scenario
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.execution_order import execution_order
+from decmesh.scenario.load import load
+from protocol.robot.events import Admission, Plug, Scheduled, Unplug
 
 CUT = {"at_s": 0.01, "do": "cut", "link": "knee", "duration_s": 0.02}
+PUSH = {"at_s": 0.01, "do": "push", "segment": "trunk", "force_n": 1.0, "duration_s": 0.01}
+UNPLUG = {"at_s": 0.01, "do": "unplug", "joint": "hip", "duration_s": 0.005}
 SHORT = {"run.duration_s": 0.1}
 
 
@@ -29,3 +38,71 @@ def test_the_same_holds_for_all_boards_in_a_script():
     robot.do("cut", link="knee", duration_s=0.02)
     robot.unplug("all", duration_s=0.005)
     assert outages(robot) == [5, 5, 5]
+
+
+@pytest.mark.parametrize("is_scripted", [False, True], ids=["scenario", "script"])
+def test_an_outage_that_waits_for_single_commands_is_not_shortened(is_scripted):
+    events = [PUSH, PUSH, UNPLUG]
+    robot = decmesh.Robot("paper", set=SHORT | {"event": [] if is_scripted else events})
+    for event in events if is_scripted else ():
+        robot.do(event["do"], **{key: event[key] for key in event.keys() - {"do"}})
+    assert outages(robot) == [5]
+
+
+def test_unplugs_within_one_tick_do_not_wait_for_each_other():
+    kill = UNPLUG | {"mid_tick": True}
+    events = [kill, kill | {"joint": "knee", "duration_s": 0.008}]
+    assert outages(decmesh.Robot("paper", set=SHORT | {"event": events})) == [5, 8]
+
+
+def random_events(random):
+    """Return faults of distinct parts and pushes, which crowd into a few ticks."""
+    cuts = CUT | {"link": "ankle-knee"}, CUT | {"link": "knee-hip"}
+    faults = [*cuts, UNPLUG, UNPLUG | {"joint": "ankle"}, PUSH, PUSH]
+    return [
+        each | {"at_s": random.randint(10, 14) / 1e3, "duration_s": random.randint(1, 8) / 1e3}
+        for each in random.sample(faults, random.randint(2, 6))
+    ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(20))
+def test_the_predicted_ticks_of_groups_and_start_ups_are_those_of_the_recording(seed):
+    random = Random(seed)
+    group = random.choice([UNPLUG | {"joint": "all"}, CUT])
+    keys = {
+        "run.duration_s": 0.2,
+        "event": [group | {"at_s": 0.005, "duration_s": 0.004}, *random_events(random)],
+        "board.*.clock.start_up_ms": 1 + seed % 3,
+        "board.hip.clock.start_up_jitter_ms": seed % 4,
+    }
+    with warnings.catch_warnings(action="ignore"):
+        run = decmesh.run("paper", set=keys).ticks
+    predicted = list(execution_order(run.scenario))
+    commands = [entry for entry in run.events if isinstance(entry[1], Scheduled)]
+    assert [(each.tick, each.command) for each in predicted] == commands
+    admitted = [(tick, each.board) for tick, each in run.events if isinstance(each, Admission)]
+    assert [
+        (each.tick, each.admitted) for each in predicted if each.admitted is not None
+    ] == admitted[3:]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_shortened", [False, True], ids=["current", "earlier release"])
+@pytest.mark.parametrize("has_trace", [False, True], ids=["plain", "trace"])
+def test_saving_a_run_moves_no_end(has_trace, is_shortened, tmp_path, monkeypatch):
+    def commands(run):
+        return [(tick, type(each)) for tick, each in run.events if isinstance(each, Scheduled)]
+
+    links = [{"trace": [[0.0, 0.0, 0.0], [0.05, 1.0, 0.1], [0.1, 0.0, 0.0]]}] * has_trace
+    for seed in range(8):
+        keys = SHORT | {"event": random_events(Random(seed)), "link": links}
+        with monkeypatch.context() as patch, warnings.catch_warnings(action="ignore"):
+            if is_shortened:
+                patch.setattr("decmesh.scenario.link_events.with_full_durations", lambda w, _: w)
+            result = decmesh.run("paper", set=keys, follow_up=False)
+            result.save(folder := tmp_path / str(seed))
+        (file := tmp_path / f"{seed}.toml").write_text(saved_scenario(folder).text)
+        again = simulated(load(str(file)))
+        assert commands(again) == commands(result.ticks), seed
+        assert again.state_sha256 == result.ticks.state_sha256, seed
