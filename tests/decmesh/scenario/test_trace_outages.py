@@ -96,7 +96,11 @@ def test_iso_timestamps(stamp: str) -> None:
         ("time_s,delay_ms,status\n0,2,OK\n1,5000,TimedOut", [(0, 2, 0), (1, 0, 1)]),
         ("time_s,delay_ms,success\n0,2,1\n1,x,0", [(0, 2, 0), (1, 0, 1)]),
         ("time_s,delay_ms,error\n0,2,\n1,0,No route", [(0, 2, 0), (1, 0, 1)]),
-        ("time_s,delay_ms,status\n0,2,0\n1,2,1", [(0, 2, 0), (1, 2, 0)]),
+        ("time_s,delay_ms,state\n0,2,0\n1,2,1", [(0, 2, 0), (1, 2, 0)]),
+        (
+            "time_s,delay_ms,status_code\n0,2,200\n1,,504\n2,2,200",
+            [(0, 2, 0), (1, 0, 1), (2, 2, 0)],
+        ),
         (
             "time_s,seq,delay_ms\n0,65534,2\n1,65535,2\n4,2,2",
             [(0, 2, 0), (1, 2, 0), (2, 0, 1), (4, 2, 0)],

@@ -199,5 +199,20 @@ def test_an_unknown_mark_on_rows_without_a_delay_is_rejected(name, good, bad):
     assert not outages_s(read(lan_log(name, good, good)))
 
 
+@pytest.mark.parametrize(
+    ("name", "good", "bad"),
+    [("status", "0", "1"), ("StatusCode", "0", "11003"), ("rc", "0", "-1")],
+)
+def test_codes_that_differ_among_replies_are_rejected(name, good, bad):
+    def log(column: str, failure: str) -> str:
+        return table(f"time_s,rtt_ms,{column}", lambda i: f"{i},0.4,{failure if i == 5 else good}")
+
+    with pytest.raises(TableError, match=rf"line 7.*{bad}.*'timeout'"):
+        read(log(name, bad))
+    for harmless in good, f"{good}.0", "N/A":
+        assert not outages_s(read(log(name, harmless)))
+    assert not outages_s(read(log("foot_status", bad)))
+
+
 def test_the_mark_of_powershell_decides():
     assert len(outages_s(read(lan_log("PingSucceeded", "True", "False")))) == 10

@@ -96,10 +96,15 @@ def _check_codes(table: NumberTable, column: int, undelayed: set[int]) -> None:
     is_status = _STATUS.fullmatch(stem) and _describes_link(stem) and key != "state"
     if not (is_status or _CODE.fullmatch(key)):
         return
-    rows = {row.cell(column): i for i, row in enumerate(table.rows) if i not in undelayed}
-    if len(rows.keys() - _NOTHING) > 1 and (codes := sorted(filter(is_number, rows))):
+    rows: dict[float | str | None, list[int]] = {}
+    for i, row in enumerate(table.rows):
+        if i not in undelayed and column_key(cell := row.cell(column)) not in _NOTHING:
+            rows.setdefault(cell_value(cell) if is_number(cell) else cell, []).append(i)
+    if len(rows) > 1 and not all(isinstance(value, str) for value in rows):
         fix = "write 'timeout' for a loss and 'ok' for a reply in a column status, or remove it"
-        raise table.error(rows[codes[-1]], column, f"can mark a failed request; {fix}")
+        raise table.error(
+            min(rows.values(), key=len)[0], column, f"can mark a failed request; {fix}"
+        )
 
 
 def _check_unknown_marks(table: NumberTable, column: int, delay: int) -> None:
