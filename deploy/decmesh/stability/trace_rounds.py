@@ -34,8 +34,9 @@ from decmesh.stability.rounds import round_overrides
 from decmesh.stability.trace_outages import long_outages, outage_lengths, silences, touches
 from decmesh.stability.trace_replay import NEVER, Ticks, TraceReplay, fewest_rounds
 from decmesh.stability.tree_flooding import THOUSANDTH
+from decmesh.stability.trial_events import trial_elections
 from decmesh.tabular.columns import Floats
-from decmesh.tabular.confidence import upper_bound
+from decmesh.tabular.confidence import is_most, upper_bound
 from decmesh.tabular.percentiles import percentiles
 from module_agent.firmware.failsafe.ground_contact import FLAP_MEMORY_TIMEOUTS, FLAP_TIMEOUTS
 from module_agent.firmware.failsafe.parameters import TIMEOUT_TICKS
@@ -69,7 +70,7 @@ class TraceElections(NamedTuple):
     failed: float
     """The rate with the scenario's rounds."""
     most_fail: bool
-    """Whether those rounds fail most elections of the rest, even for the best-placed winner."""
+    """Whether those rounds fail most elections of the rest, as the mean of all winners."""
     failed_recommended: float
     failed_rest: float
     """The rate with the recommended rounds, without the elections near a long outage."""
@@ -164,12 +165,13 @@ def _of_network(scenario: Scenario, loops: Mapping[Link, Loop]) -> Replayed | No
     trace_ticks, lengths = min(loop.ticks for loop in loops.values()), outage_lengths(split)
     passes = max(replay.ticks // max(loop.ticks for loop in loops.values()), 1)
     period_ticks = max(election.period_ticks, rounds + 1)
+    elections = trial_elections(scenario)
     figures = TraceElections(
         trace_ticks * tick_s,
         whole=_percentiles(replay.agreed, rounds, tick_s),
         rest=_percentiles(replay.agreed[rest], rounds, tick_s),
         failed=_share(failed(election.rounds)),
-        most_fail=bool(rates(election.rounds).min() > MOST_FAIL),
+        most_fail=is_most(round(rates(election.rounds).mean() * elections), elections),
         failed_recommended=_share(failed(rounds)),
         failed_rest=_share(failed(rounds)[rest]),
         long_outages=ceil(len(lengths) / passes),

@@ -23,6 +23,7 @@ from decmesh.stability.closed_loop import ClosedLoop, unsupported
 from decmesh.stability.late_links import lasting_delays, late_ticks, waiting_overrides
 from decmesh.stability.network_remedies import changes_bus_hardware, network_remedies
 from decmesh.stability.overrides import Apply, Overrides, merged
+from decmesh.stability.rounds import has_loss
 from decmesh.stability.stability import (
     LATE_SAMPLES,
     Stability,
@@ -151,7 +152,10 @@ class _TrialSearch:
     def _cures(self, remedy: Overrides) -> bool:
         """Return whether a further `check` would find no problem of the network or the loop."""
         with suppress(ScenarioError):
-            if self._stands(remedy) and not self._of_network(self._problems(remedy)):
+            kinds = {each.kind for each in self._of_network(self._problems(remedy))}
+            if has_loss(self._scenario):  # The rounds for loss have their own recommendation.
+                kinds.discard(VerdictKind.FAILED_ELECTIONS)
+            if self._stands(remedy) and not kinds:
                 changed = self._apply(remedy)
                 is_modelled = not delay_overrides(changed)
                 return not is_modelled or switched_stability(_model(changed)).stable is not False

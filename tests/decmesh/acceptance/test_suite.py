@@ -153,8 +153,9 @@ def test_two_legs_get_the_rounds_that_the_slower_leg_needs(tmp_path: Path) -> No
         ' {link = "right_knee-right_hip", delay_ms = 2}]'
     )
     result = test(file, out=tmp_path / "out", workers=1)
-    assert statuses(result) == ["pass"]
+    assert statuses(result) == ["fail"]
     assert "election.rounds=4" in str(result)
+    assert test(file, set={"election.rounds": 4}, out=tmp_path / "more", workers=1)
 
 
 @pytest.mark.parametrize(("initial_deg", "status"), [(0, "pass"), (1, "fail")])

@@ -16,6 +16,7 @@ from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Status
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
+from decmesh.stability.trial_events import omitted_events
 from decmesh.tuning import confirmed_check
 from tests import commands
 from tests.decmesh.emulation import needs_mujoco
@@ -80,6 +81,65 @@ def test_a_random_robot_whose_run_fails_is_not_accepted(seed):
 def test_a_robot_that_only_a_run_refutes_is_not_accepted(settings):
     assert run_status("paper", settings) is Status.FAIL
     assert checked("paper", settings).failures
+
+
+def random_network(seed):
+    """Return settings for links that fail few or most elections, and that an event may heal."""
+    draw = Random(seed)
+    heal = draw.choice(['do="heal"', 'do="loss", loss=0.01', None, None])
+    return [
+        f"run.seed={seed}",
+        "run.duration_s=5",
+        f"link.loss={draw.choice([0.05, 0.2, 0.6, 0.7])}",
+        f"link.delay_ms={draw.choice([0, 0, 1])}",
+        f"election.rounds={draw.choice([2, 4, 12])}",
+        *([f"event=[{{at_s={draw.choice([1, 4])}, {heal}}}]"] if heal else []),
+    ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(ROBOTS))
+def test_check_and_run_agree_on_a_random_network(seed):
+    settings = random_network(seed)
+    fails = run_status("paper", settings) is Status.FAIL
+    assert bool(checked("paper", settings).failures) == fails, settings
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("heal", ['do="heal"', 'do="loss", loss=0.05'])
+def test_a_loss_that_an_event_heals_is_accepted(heal):
+    settings = ["link.loss=0.7", f"event=[{{at_s=7, {heal}}}]"]
+    assert run_status("paper", settings) is Status.PASS
+    assert not checked("paper", settings).failures
+    assert not omitted_events(load("paper", settings))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("settings", "fails"),
+    [
+        (["link.loss=0.7"], True),
+        (["link.loss=0.9", "election.protocol=quorum", "election.rounds=4"], True),
+        (["link.loss=0.2"], False),
+        (["link.loss=0.7", "election.rounds=24"], False),
+        (["link.loss=0.7", 'event=[{at_s=1, do="heal"}]'], False),
+        (["link.loss=0.7", 'allow=["failed-elections"]'], False),
+    ],
+    ids=["loss", "quorum", "little loss", "more rounds", "healed", "allowed"],
+)
+@pytest.mark.parametrize(
+    "robot",
+    [
+        ("computed-torque", []),
+        ("paper", ["run.mode=realtime"]),
+        pytest.param(("biped", []), marks=needs_mujoco),
+    ],
+    ids=["custom code", "realtime", "two legs"],
+)
+def test_without_a_trial_run_the_predicted_rate_decides(robot, settings, fails):
+    result = checked(robot[0], [*robot[1], *settings])
+    assert "no trial run" in result.unconfirmed
+    assert ("elections fail" in result.failures) == fails
 
 
 @pytest.mark.slow

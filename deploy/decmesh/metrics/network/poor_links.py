@@ -1,9 +1,10 @@
 """The conditions of a scenario's links excuse some failed elections, but not most.
 
 The loss, delay and traces that links have from start to end describe the robot's network. Events
-and dead links do not, so the failures that they or other faults touch are left out. The rest must
-outnumber the correct elections by more than chance: 5 of 5, 15 of 20, or 59 of 100. The trials of
-`stress` and of claims ask whether the robot stands, and do not apply this rule.
+and dead links do not, so the failures that they or other faults touch are left out. So are those
+before a heal. The rest must outnumber the correct elections at 95 % confidence: 5 of 5, 15 of 20,
+or 59 of 100. The trials of `stress` and of claims ask whether the robot stands, and do not apply
+this rule.
 """
 
 from collections.abc import Iterator
@@ -18,7 +19,7 @@ from decmesh.recording.epochs import Epochs
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Flags
-from decmesh.tabular.confidence import upper_bound
+from decmesh.tabular.confidence import is_most
 from protocol.robot.events import PERFECT
 from protocol.robot.link_conditions import late_ticks_max, loss_rate
 
@@ -45,7 +46,7 @@ def links_fail_most(
     attribute_touched(failed, suspects._replace(losses=[], delays=[]), reach, paused)
     failed.attribute_to_misses(times)
     rest = int((failed.unexplained & ~epochs.stale[failed.rows]).sum())
-    return rest > correct and 2.0 * upper_bound(correct, correct + rest) < 1.0
+    return is_most(rest, correct + rest)
 
 
 def _link_events(run: Trajectory) -> Iterator[Suspect]:
@@ -53,10 +54,10 @@ def _link_events(run: Trajectory) -> Iterator[Suspect]:
     for dead in faulty_links(run, dead_or_perfect, with_traces=False):
         yield Suspect(dead.fault, pairs=dead.pairs)
     links = fault_history(run).links
-    healed = {fault for heal in links.heals for fault in heal.faults}
+    healed = {fault: heal.tick for heal in links.heals for fault in heal.faults}
     for each in links.faults:
-        if not each.is_initial or each in healed:
+        if end_tick := healed.get(each) if each.is_initial else max(each.end_ticks.values()):
             link = PERFECT._replace(**each.command.changes)
-            fault = Fault(each.tick, min(max(each.end_ticks.values()), run.end_tick), "")
+            fault = Fault(each.tick, min(end_tick, run.end_tick), "")
             loss = None if late_ticks_max(link) else loss_rate(link)
             yield Suspect(fault, pairs=tuple({pair for pair, _ in each.end_ticks}), loss=loss)

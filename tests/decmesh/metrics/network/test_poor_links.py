@@ -25,6 +25,8 @@ def event(do, at_s, **keys):
         {"link.loss": 0.7},
         SLOW | event("loss", 0.1, loss=0.5, duration_s=2),
         SLOW | event("loss", 0.0, loss=0.0001),
+        {"link.loss": 0.8} | event("loss", 0.2, loss=0.7),
+        SLOW | event("heal", 0.2, link="knee-hip"),
     ],
 )
 def test_links_that_fail_most_elections_fail_the_run(settings):
