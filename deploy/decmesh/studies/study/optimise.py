@@ -2,7 +2,7 @@
 
 The method needs no derivatives, evaluates a whole generation in parallel and tolerates falls.
 
-A run that does not pass `gates.SOLUTION`, chatters or lacks the measure costs more than any other.
+A run that fails, misses `gates.SOLUTION`, chatters or lacks the measure costs more than any other.
 A late fall costs less than an early one, and a failed run costs most. A violation costs more the
 further its value is from the limit, which guides the search to the region that meets the
 requirements.
@@ -26,6 +26,7 @@ import numpy as np
 import scipy  # Submodules load on first use; most studies optimise nothing.
 
 from decmesh.metrics.judging import gates
+from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.judging.kinds import Category
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import violations
@@ -42,7 +43,7 @@ from decmesh.studies.study.requirements import (
     results_in,
     with_later_fall_allowed,
 )
-from decmesh.studies.study.row_judgement import row_gate, row_judgement
+from decmesh.studies.study.row_judgement import STATUS, row_gate, row_judgement
 from decmesh.studies.study.task import Row
 from plant_server.session.record import COMPLETE
 
@@ -245,7 +246,8 @@ def cost(row: Row, measure: str) -> float:
             return NEVER + VIOLATION_MAX * bool(results)
         if violated := violations(results):
             return NEVER + VIOLATION_MAX * sum(map(_severity, violated)) / len(results)
-        return NEVER if judgement.counted(row_gate(row, gates.SOLUTION)) else min(value, UNBOUNDED)
+        fails = row.get(STATUS) == Status.FAIL or judgement.counted(row_gate(row, gates.SOLUTION))
+        return NEVER if fails else min(value, UNBOUNDED)
     return FELL - row["ended_s"] if status.failure is None else FAILED
 
 

@@ -57,6 +57,20 @@ def test_a_new_and_a_resumed_search_choose_rounds_that_always_agree(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    "links",
+    [["--set=link.delay_ms=2"], ["--set=link.loss=0.2", "--strict"]],
+    ids=["delay", "strict"],
+)
+def test_a_candidate_whose_run_fails_is_never_chosen(links, tmp_path):
+    options = "--set=run.duration_s=2", "--vary=election.rounds=2:12:10", "--optimise=agreed"
+    search = "--samples=5", "--workers=1", "--json", f"--out={tmp_path}"
+    result = without_figures("study", "paper", *links, *options, *search)
+    facts = json.loads(result.stdout)
+    assert (result.exit_code, facts["status"], facts["least"]) == (0, "pass", 1)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--optimise=agreed",)])
 def test_a_range_of_whole_numbers_has_the_default_step_1(options, tmp_path):
     study = "study", "paper", "--set=run.duration_s=0.2", "--samples=5", "--workers=1", *options
