@@ -80,6 +80,7 @@ def test_a_pass_of_any_kind_names_its_tested_limit_and_failed_elections() -> Non
         text = claim_result(claim._replace(tested_limit=0.75, elections=8, failed_elections=2))
         assert "75" in text
         assert "25 % of 8 elections" in text
+        assert ("stood" in text) == (KINDS[kind].impairment is not None)
 
 
 @pytest.mark.parametrize(("runs", "start"), [(0, "not tested"), (37, "no failure in 37 runs")])

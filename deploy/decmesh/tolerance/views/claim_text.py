@@ -36,7 +36,7 @@ def claim_result(claim: ClaimResult) -> str:
         rest = f"; {needed}" if claim.runs < claim.runs_to_confirm else ""
         return f"{opening} the test was stopped{rest}"
     if not claim.runs_to_confirm and not claim.impossible:
-        return "not tested, because the scenario fails without added faults"
+        return f"not tested, because {claim.undecided or 'the scenario fails without added faults'}"
     if claim.rested and claim.status == "unconfirmed":
         total = counted(claim.runs + claim.rested, "run")
         return f"the robot rested exactly in {claim.rested:,} of {total}; start it off balance"
@@ -48,6 +48,8 @@ def claim_result(claim: ClaimResult) -> str:
         text += ", but the robot later fails without added faults"
     elif claim.status == "unconfirmed":
         text = f"{opening} {needed}"
+    elif KINDS[claim.kind].impairment is not None:
+        text = f"the robot stood in {counted(claim.runs, 'run')}{_coverage(claim)}"
     else:
         text += _coverage(claim)
     return text
@@ -109,7 +111,8 @@ def claims_meaning(result: StressResult, requirements: Sequence[str]) -> list[st
     """Return the lines that state the strength of the claims that hold."""
     bound, confidence = percent(FAILURE_PROBABILITY), percent(CONFIDENCE)
     meanings = {
-        True: f"a run at the limit fails with less than {bound} probability",
+        True: "the claim is about standing, and only a requirement limits its failed elections;"
+        f" a run at the limit fails with less than {bound} probability",
         False: f"less than {bound} of each target's faults within the limit fail",
     }
     groups: dict[str, list[str]] = {}
