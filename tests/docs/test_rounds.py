@@ -57,10 +57,10 @@ def test_a_ping_log_leads_to_a_tested_setting(tmp_path: Path) -> None:
     write_log(tmp_path / "wifi.txt", round_trips("wifi", 3000, seed=1))
     printed = run_blocks(steps, tmp_path)
     check(steps, printed)
-    assert re.findall(r"; use (.*)", printed[0])[0] in steps[2].text
+    assert re.findall(r"; use (.*)", printed[0])[0] in steps[4].text
     (shown,) = (each for each in blocks(ROOT / "README.md") if each.text.startswith("$ ping"))
     commands = [each.text for each in session(shown) if each.kind == "bash"]
-    assert commands == [ping.text, steps[0].text, steps[2].text]
+    assert commands == [ping.text, steps[0].text, steps[2].text, steps[4].text]
     check(session(shown)[1:], printed)
 
 
