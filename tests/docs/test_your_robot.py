@@ -117,4 +117,5 @@ def test_two_legs_print_the_documented_output(tmp_path):
     pytest.importorskip("mujoco")
     (example,) = (block for block in blocks(GUIDE) if "$ decmesh new --legs 2" in block.text)
     steps = session(example)
-    check(steps, run_blocks(steps, tmp_path))
+    check(steps, printed := run_blocks(steps, tmp_path))
+    assert "With typical parts: stands" in printed[0]

@@ -22,7 +22,7 @@ from protocol.robot.scenario import Scenario
 
 REFERENCE_STATURE_M = 1.8
 """The default K_d/K_p suits a body of this height."""
-TYPICAL_LEGS_DAMPING_S = {**DAMPING_S, "ankle": 0.3, "hip": 0.3}
+LEGS_DAMPING_S = {**DAMPING_S, "ankle": 0.3, "hip": 0.3}
 """On two legs with typical parts, the default damping can leave a limit cycle of about 2 Hz."""
 TYPICAL_NECK_DAMPING_S = {**DAMPING_S, "ankle": 0.2}
 """With ankle, hip and neck, a typical encoder can make the ankle chatter at the default damping."""
@@ -58,7 +58,7 @@ def scaled_scenario(
     def build(servos: Servos) -> Scenario:
         return resolved(WrittenScenario(Path("body"), tomllib.loads(text(servos)()), []))
 
-    damping_s = TYPICAL_LEGS_DAMPING_S if two_legs else _planar_damping_s(segments, parts)
+    damping_s = LEGS_DAMPING_S if two_legs else _planar_damping_s(segments, parts)
     choice = rated(build, _scaled_servos(segments, stature_m, damping_s))
     if not choice.accepted:
         one_tick_per_hop = [delay_ms for delay_ms in DELAYS_MS if delay_ms >= len(segments) - 1]
