@@ -7,8 +7,9 @@
  *    symbolic link has a copy of its own.
  * 3. Devices, sockets and the scratch copy DECMESH_SCRATCH are used as they are.
  * 4. With a scratch copy, a FIFO becomes a plain file, and `system` and a writing `popen` start
- *    nothing. Code that needs them does not reproduce its run, and gets the real folder.
+ *    nothing. The folder `withheld` among the copies then shows that the code may need them.
  *
+ * Further functions are not worth adding: failed_repeat.py judges the failures that they cause.
  * This needs the flat symbol lookup of Linux. It reaches no other program and no raw system call.
  * Preloading it would break healthy JSON programs: they execute files that they have just built,
  * bind sockets in new folders, or have a sanitizer that must be loaded first.
@@ -17,7 +18,6 @@
 #undef _FILE_OFFSET_BITS /* With these, the headers rename or define the functions. */
 #undef _TIME_BITS
 #undef _FORTIFY_SOURCE
-#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -42,11 +42,10 @@
 #define SIZED(X, bits) \
   X(open##bits) X(openat##bits) X(__open##bits##_2) X(__openat##bits##_2) \
   X(creat##bits) X(fopen##bits) X(freopen##bits) X(truncate##bits) X(stat##bits) \
-  X(lstat##bits) X(statvfs##bits) X(mkostemps##bits)
+  X(lstat##bits) X(statvfs##bits) X(mkstemps##bits)
 #define OTHERS(X) \
   X(access) X(chdir) X(remove) X(unlink) X(unlinkat) X(rmdir) X(rename) X(renameat) X(renameat2) \
-  X(mkdir) X(opendir) X(chmod) X(fchmodat) X(symlink) X(symlinkat) X(readlink) X(link) X(system) \
-  X(popen)
+  X(mkdir) X(chmod) X(symlink) X(symlinkat) X(readlink) X(link) X(system) X(popen)
 #define EACH_FUNCTION(X) SIZED(X, ) SIZED(X, 64) OTHERS(X)
 // clang-format on
 #define DECLARE(function) static void *next_##function;
@@ -166,6 +165,18 @@ static void make_copy(const char *real, const char *copy, mode_t mode) {
     copy_file(S_ISREG(mode) ? real : "/dev/null", copy, mode);
 }
 
+/* Returns whether a FIFO or a command must stay untouched, and records that. */
+static int withhold(void) {
+  char mark[PATH_MAX];
+  int callers_errno = errno;
+  if (scratch && PRINT(mark, "%s/withheld", copies)) {
+    REAL(mkdir)(copies, 0700);
+    REAL(mkdir)(mark, 0700);
+  }
+  errno = callers_errno;
+  return scratch != NULL;
+}
+
 /* Returns `path`, or another one in the buffer `copy`. */
 static const char *path_to_use(int folder, const char *path, int use, char *copy) {
   if (!path || !*path)
@@ -181,8 +192,8 @@ static const char *path_to_use(int folder, const char *path, int use, char *copy
       fstatat(folder, links ? real : path, &status, follows ? 0 : AT_SYMLINK_NOFOLLOW) == 0;
   mode_t type = exists ? status.st_mode & S_IFMT : 0;
   int is_data = !type || (status.st_nlink && (S_ISREG(type) || S_ISDIR(type) || S_ISLNK(type)));
-  int is_spared =
-      is_below(real, copies) || (is_data ? is_below(real, scratch) : !(S_ISFIFO(type) && scratch));
+  int is_spared = is_below(real, copies) ||
+                  (is_data ? is_below(real, scratch) : !(S_ISFIFO(type) && withhold()));
   if (!is_spared && has_copy(real, place, copy))
     return copy;
   if (is_spared || !(use & CHANGE))
@@ -255,20 +266,18 @@ static int changes_file(int flags) {
   int statvfs##bits(const char *path, struct statvfs##bits *status) {                              \
     return REAL(statvfs##bits)(PATH(path, READ), status);                                          \
   }                                                                                                \
-  int mkostemps##bits(char *path, int suffix, int flags) {                                         \
-    return moved_to_copy(REAL(mkostemps##bits)(path, suffix, flags), path, flags);                 \
+  int mkstemps##bits(char *path, int suffix) {                                                     \
+    return moved_to_copy(REAL(mkstemps##bits)(path, suffix), path);                                \
   }                                                                                                \
-  int mkostemp##bits(char *path, int flags) { return mkostemps##bits(path, 0, flags); }            \
-  int mkstemps##bits(char *path, int suffix) { return mkostemps##bits(path, suffix, 0); }          \
-  int mkstemp##bits(char *path) { return mkostemps##bits(path, 0, 0); }
+  int mkstemp##bits(char *path) { return mkstemps##bits(path, 0); }
 
 /* The C library creates a temporary file without these functions. */
-static int moved_to_copy(int descriptor, const char *path, int flags) {
+static int moved_to_copy(int descriptor, const char *path) {
   if (descriptor < 0 || PATH(path, CHANGE) == path)
     return descriptor;
   close(descriptor);
   REAL(unlink)(path);
-  return open(path, O_RDWR | (flags & (O_APPEND | O_CLOEXEC | O_SYNC)));
+  return open(path, O_RDWR);
 }
 
 DEFINE_FOR()
@@ -284,17 +293,12 @@ char *realpath(const char *path, char *real) {
 
 int access(const char *path, int mode) { return REAL(access)(PATH(path, READ), mode); }
 int chdir(const char *path) { return REAL(chdir)(PATH(path, READ)); }
-DIR *opendir(const char *path) { return REAL(opendir)(PATH(path, READ)); }
 int chmod(const char *path, mode_t mode) { return REAL(chmod)(PATH(path, CHANGE), mode); }
 int remove(const char *path) { return REAL(remove)(PATH(path, CHANGE_ENTRY)); }
 int unlink(const char *path) { return REAL(unlink)(PATH(path, CHANGE_ENTRY)); }
 int rmdir(const char *path) { return REAL(rmdir)(PATH(path, CHANGE_ENTRY)); }
 int rename(const char *from, const char *to) {
   return REAL(rename)(PATH(from, CHANGE_ENTRY), PATH(to, CHANGE_ENTRY));
-}
-
-int fchmodat(int folder, const char *path, mode_t mode, int flags) {
-  return REAL(fchmodat)(folder, PATH_AT(folder, path, CHANGE), mode, flags);
 }
 
 int unlinkat(int folder, const char *path, int flags) {
@@ -337,11 +341,11 @@ int mkdir(const char *path, mode_t mode) { return REAL(mkdir)(PATH(path, is_abse
 
 int system(const char *command) {
   prepare();
-  return REAL(system)(command && scratch ? ":" : command);
+  return REAL(system)(command && withhold() ? ":" : command);
 }
 
 FILE *popen(const char *command, const char *mode) {
   prepare();
-  return REAL(popen)(*mode == 'w' && scratch ? "cat >/dev/null" : command, mode);
+  return REAL(popen)(*mode == 'w' && withhold() ? "cat >/dev/null" : command, mode);
 }
 #endif

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define CALL(call) (errno = 0, reported(#call, call))
@@ -72,6 +73,9 @@ static void move_files(int folder) {
   char temporary[] = "temporary-XXXXXX";
   write_to(CALL(mkstemp(temporary)));
   CALL(rename(temporary, "saved"));
+  char unique[] = "unique-XXXXXX.csv";
+  write_to(CALL(mkstemps(unique, 4)));
+  CALL(rename(unique, "named"));
   CALL(lstat("saved", &(struct stat){0}));
   CALL(chmod("old", 0740));
   CALL(truncate("old", 3));
@@ -110,6 +114,14 @@ static void replace_links(int folder) {
   CALL(access("loop", F_OK) == 0 || (errno = 0));
 }
 
+static int resolves(const char *path) {
+  char *real = realpath(path, NULL);
+  int is_found = real != NULL;
+  free(real);
+  errno = is_found ? 0 : errno;
+  return is_found;
+}
+
 static void change_folders(void) {
   CALL(mkdir("folder", 0755));
   CALL(mkdir("empty", 0755));
@@ -118,6 +130,9 @@ static void change_folders(void) {
   CALL(mkdir("logs/today", 0750));
   print_to(fopen("logs/today/log", "w"));
   describe("logs/today/log");
+  CALL(statvfs("logs/today", &(struct statvfs){0}));
+  CALL(resolves("logs/today"));
+  CALL(resolves("absent"));
   CALL(chdir("absent"));
   CALL(chdir("logs"));
   print_to(fopen("log", "w"));

@@ -21,6 +21,15 @@ BUILDS = {
     "large-files": ["-D_FORTIFY_SOURCE=2", "-D_FILE_OFFSET_BITS=64"],
     "sanitized": [],
 }
+WITHOUT_STAT = """
+#include <stdio.h>
+#include <string.h>
+void *__real_dlsym(void *handle, const char *name);
+void *__wrap_dlsym(void *handle, const char *name) {
+  return strstr(name, "stat") ? NULL : __real_dlsym(handle, name);
+}
+int main(void) { return !fopen("new", "w"); }
+"""
 
 
 @pytest.fixture(
@@ -94,3 +103,14 @@ def test_a_scratch_copy_is_changed_as_usual_but_starts_no_command(programs, tmp_
     expected_results, expected_files = outcome(plain, tmp_path / "plain")
     assert (results[:-2], files) == (expected_results[:-2], expected_files)
     assert [line.rpartition(": ")[2] for line in results[-2:]] == ["0, errno 0"] * 2
+    assert (tmp_path / "copies/withheld").exists()
+
+
+@pytest.mark.skipif(not shutil.which("cc"), reason="needs a C compiler")
+def test_a_repeat_creates_files_where_the_c_library_exports_no_stat(tmp_path):
+    """So it is with glibc before 2.33, whose headers turn the call into another one."""
+    (source := tmp_path / "old.c").write_text(WITHOUT_STAT)
+    units, program = (source, SUPPORT / "runner_files.c"), tmp_path / "old"
+    subprocess.run(["cc", *FLAGS, *units, "-Wl,--wrap=dlsym", "-ldl", "-o", program], check=True)
+    _, files = outcome(program, tmp_path / "repeat", DECMESH_COPIES=tmp_path / "copies")
+    assert Path("new") not in files

@@ -35,6 +35,11 @@ static void block_a_reader() {
   std::thread([file] { fgetc(file); }).detach();
   while (ftrylockfile(file) == 0) { funlockfile(file); usleep(100); }
 }
+static std::ofstream started(const char *name) {
+  std::ofstream file(name);
+  file << 0;
+  return file;
+}
 extern "C" void decmesh_step(const decmesh_config *, const decmesh_inputs *in, decmesh_outputs *) {
   int tick = in->readings.tick;
   if (tick == 0) block_a_reader();
@@ -51,6 +56,12 @@ extern "C" void decmesh_step(const decmesh_config *, const decmesh_inputs *in, d
   if (tick == 0) moved.emplace_back("moved.log");
   moved.resize(4 * moved.size());
   moved[0] << tick;
+  static std::ofstream assigned;
+  if (tick == 0) assigned = started("assigned.log");
+  else assigned.put('0' + tick);
+  static std::vector<std::ofstream> constructed;
+  if (tick == 0) constructed.push_back(started("constructed.log"));
+  else constructed[0].put('0' + tick);
   std::ofstream("local.log", std::ios::app) << tick;
   auto *deleted = new std::ofstream("deleted.log", std::ios::app);
   *deleted << tick;
@@ -62,6 +73,7 @@ extern "C" void decmesh_step(const decmesh_config *, const decmesh_inputs *in, d
 }
 """
 LOGS = "global", "c", "leaked", "wide", "characters", "moved", "local", "deleted", "reopened"
+LOGS += "assigned", "constructed"
 FIRMWARE = r"""#include "decmesh.h"
 #include <cstdio>
 #include <fstream>
