@@ -1,4 +1,4 @@
-"""A script pays for a follow-up only when it asks for the verdict, and never gets a wrong one."""
+"""A script's verdict is that of its run, whatever the script changes afterwards."""
 
 import importlib
 import math
@@ -118,10 +118,11 @@ def test_a_later_change_does_not_fail_a_healthy_run(monkeypatch, change):
     assert ONLY_THE_RUN not in repr(result)
 
 
-def test_a_requested_follow_up_precedes_a_change(monkeypatch):
+@pytest.mark.parametrize("follow_up", [None, True])
+def test_a_later_change_of_a_class_hides_no_failure(monkeypatch, follow_up):
     with monkeypatch.context() as patch:
         patch.setattr(Law, "SCALE", 0.0)
-        result = decmesh.run("paper", set=CUSTOM, follow_up=True)
+        result = decmesh.run("paper", set=CUSTOM, follow_up=follow_up)
     assert result.status == "fail"
 
 
@@ -137,6 +138,17 @@ def test_a_later_edit_of_a_module_hides_no_failure(knobs):
     result = decmesh.run("paper", set=NAMED)
     knobs.write_text("SCALE = 1.00\n")
     assert result.status == "fail"
+
+
+def test_a_later_change_of_a_data_file_hides_no_failure():
+    law = NAMED_LAW.replace("pass", "self.scale = float(Path('scale.txt').read_text())")
+    law = law.replace("import later_knobs", "from pathlib import Path")
+    Path("later_law.py").write_text(law.replace("later_knobs.SCALE", "self.scale"))
+    results = []
+    for scale in "01":
+        Path("scale.txt").write_text(scale)
+        results.append(decmesh.run("paper", set=NAMED))
+    assert [result.status for result in results] == ["fail", "pass"]
 
 
 def test_only_a_pass_is_true():
