@@ -15,11 +15,6 @@ RUNNER_FOLDERS: ContextVar[Callable[[], tuple[Path, Path | None]] | None] = Cont
 VARIABLES = "DECMESH_COPIES", "DECMESH_SCRATCH"
 
 
-def has_redirected_writes() -> bool:
-    """Return whether C code of the current repeat has written to a copy."""
-    return (folders := RUNNER_FOLDERS.get()) is not None and folders()[0].exists()
-
-
 def runner_environment() -> dict[str, str]:
     """Return the environment of a host library's process. It never inherits `VARIABLES`."""
     environment = {name: value for name, value in os.environ.items() if name not in VARIABLES}

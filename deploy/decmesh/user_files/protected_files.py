@@ -35,6 +35,7 @@ COPIES_PREFIX = "decmesh-copies-"
 DEVICE_FOLDERS = "/dev/", "/proc/", "/sys/"
 _Function = Callable[..., Any]
 IS_OWN_READ = ContextVar("is_own_read", default=False)
+_CURRENT: ContextVar[_Copies] = ContextVar("copies")
 
 
 @contextmanager
@@ -165,6 +166,14 @@ class _Copies:
         """Return the folders of `RUNNER_FOLDERS`. A scratch copy is removed even after a kill."""
         return (self._scratch or self._own_folder()) / ".decmesh-c-files", self._scratch
 
+    def has_interfered(self) -> bool:
+        """Return whether a listing, or a function that is not redirected, may contradict the code.
+
+        Python creates new files as usual, so only its removals and renames can have that effect.
+        """
+        has_removed = not all(Path(copy).exists() for copy in self._copies.values())
+        return has_removed or bool(self._spared) or self.runner_folders()[0].exists()
+
     def _own_folder(self) -> Path:
         if self.folder is None:
             self.folder = mkdtemp(prefix=COPIES_PREFIX)
@@ -208,6 +217,7 @@ def protected_files(scratch: Path | None = None) -> Iterator[None]:
     copies = _Copies(scratch)
     with ExitStack() as stack:
         stack.enter_context(_file_logging_paused(copies.applies))
+        stack.callback(_CURRENT.reset, _CURRENT.set(copies))
         stack.callback(RUNNER_FOLDERS.reset, RUNNER_FOLDERS.set(copies.runner_folders))
         for table, name, redirect in _redirects(copies):
             if name in table:
@@ -220,6 +230,16 @@ def protected_files(scratch: Path | None = None) -> Iterator[None]:
             copies.has_ended = True
             if copies.folder is not None:
                 shutil.rmtree(copies.folder, ignore_errors=True)
+
+
+def has_interfered() -> bool:
+    """Return whether the enclosing `protected_files` may have made its code fail."""
+    return (copies := _CURRENT.get(None)) is not None and copies.has_interfered()
+
+
+def has_withheld() -> bool:
+    """Return whether it has kept C code from a FIFO or a command, as it does in a scratch copy."""
+    return (folders := RUNNER_FOLDERS.get()) is not None and (folders()[0] / "withheld").exists()
 
 
 @contextmanager

@@ -9,7 +9,7 @@ from decmesh.sweep.user_inputs import edited_inputs
 
 
 def withdrawn_if_edited(found: FollowUp) -> FollowUp | None:
-    """Withdraw the result of a differing follow-up; None unless it had other inputs.
+    """Withdraw the pass or failure of a differing follow-up; None unless it had other inputs.
 
     Call it in the process of the follow-up, where a law may have saved a file when it was freed.
     """

@@ -1,38 +1,44 @@
-"""A failure that the protection of the user's files may have caused. It decides nothing.
+"""A failure that the protection of the user's files may have caused. It is inconclusive.
 
-No protection imitates every file function, and a runner cannot report a gap: a listing that lacks a
-file succeeds, and healthy code has calls that fail. So a follow-up of custom code can fail only if
+No protection imitates every file function, and none can report a gap: a listing that lacks a file
+succeeds, and healthy code has calls that fail. It only knows whether it `has_interfered` at all.
 
-1. its code has got through the ticks of the run, with the motion of the run (`Reproduction`), and
-2. a later crash did not follow a write of C code that was redirected.
-
-A follow-up that differs and passes still counts, because a law may learn outside its folder.
+1. A follow-up can fail only if its code has got through the ticks of the run, with the motion of
+   the run (`Reproduction`). A later crash counts only if the protection has not interfered. A
+   follow-up that differs and passes still counts, because a law may learn outside its folder.
+2. A plain run never uses the real folder, where C code would feed its FIFOs and start its programs
+   again. If the copy cannot repeat the run, that folder might, so the verdict covers only the run.
+   But if the code has failed after the protection interfered with its files alone, the real folder
+   would not help, because it has the same protection. That run is inconclusive.
+3. A search has no real run to compare with. Its fault-free trial counts, unless custom code has
+   crashed or gone limp after the protection interfered.
 """
 
 from collections.abc import Collection
 
 from decmesh.metrics.judging.follow_up import UNREPEATED, FollowUp
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, VerdictKind
-from decmesh.metrics.judging.repeatability import Reproduction
+from decmesh.metrics.judging.repeatability import Reproduction, has_own_code
 from decmesh.metrics.judging.verdicts import verdicts
 from decmesh.metrics.run_metrics import RunMetrics
-from protocol.process.runner_files import has_redirected_writes
+from decmesh.recording.trajectory import Trajectory
+from decmesh.user_files.protected_files import has_interfered, has_withheld
 
 ONLY_IN_REPEAT = (
-    "; this happened only in a repeat, whose protection of your files can cause it; keep the code's"
+    "this was seen only in a repeat, whose protection of your files can cause it; keep the code's"
     " files in the working folder, or judge a longer run with decmesh run --no-follow-up"
 )
 
 
-def is_failed_repeat(found: FollowUp | None) -> bool:
-    """Return whether a follow-up had a failure that does not count."""
-    return bool(found and found.obstacle and found.obstacle.endswith(ONLY_IN_REPEAT))
+def failed_repeat(failure: str) -> FollowUp:
+    """Return the follow-up whose failure does not count."""
+    return FollowUp(0.0, obstacle=f"{failure}; {ONLY_IN_REPEAT}", only_in_repeat=True)
 
 
 def unless_failed_repeat(
     found: FollowUp, reproduction: Reproduction, allowed: Collection[str]
 ) -> FollowUp:
-    """Turn a failure that does not count into an obstacle. Call it within the repeat."""
+    """Apply rule 1. Call it within the repeat."""
     problems, obstacle = [*found.problems, *(found.without_faults or ())], found.obstacle
     if obstacle == UNREPEATED and reproduction.repeat is not None:
         problems, obstacle = verdicts(RunMetrics(reproduction.repeat)), None
@@ -47,7 +53,20 @@ def unless_failed_repeat(
     failure = (
         crash or obstacle or next(others, None) or found.open_sway or min(violations, default="")
     )
-    is_suspect = crash and (not reproduction.has_run or has_redirected_writes())
-    if failure and (is_suspect or not reproduction.holds()):
-        return FollowUp(0.0, obstacle=failure + ONLY_IN_REPEAT)
-    return found
+    is_suspect = crash and (not reproduction.has_run or has_interfered())
+    return failed_repeat(failure) if failure and (is_suspect or not reproduction.holds()) else found
+
+
+def stands_in_plain_run(reproduction: Reproduction) -> bool:
+    """Return whether the copy's `failed_repeat` stands by rule 2. Call it within the repeat."""
+    is_due_to_files = has_interfered() and not has_withheld()
+    return is_due_to_files or (reproduction.has_run and reproduction.holds())
+
+
+def is_suspect_trial(run: Trajectory) -> bool:
+    """Return whether a failure of a trial would not count by rule 3. Call it within the repeat."""
+    is_limp = run.ticks > 0 and any(
+        has_own_code(board) and run.state[-1, index] and not run.asked_nm[-1, index]
+        for index, board in enumerate(run.scenario.boards)
+    )
+    return bool(run.lost.faults or is_limp) and has_interfered()

@@ -1,7 +1,8 @@
 """The folder of a search's trials, which repeat custom code and must keep the user's files.
 
 A trial has no run to compare its scratch copy with. So the fault-free trial runs in the real
-folder, and the others use a copy only if one reproduces it.
+folder, and the others use a copy only if one reproduces it. They also do if the protection of the
+real folder may have failed a fault-free trial (`failed_repeat`).
 """
 
 from functools import partial

@@ -159,14 +159,20 @@ def test_robots_that_stand_only_in_the_copy_fail_with_one_note(folder):
 
 
 @pytest.mark.parametrize("failure", ["False", "1 / 0"])
-@pytest.mark.parametrize("command", [("run", "--twin", "--no-mcap"), ("test",)])
-def test_a_failure_only_in_a_repeat_is_inconclusive(folder, failure, command):
+def test_a_failure_of_a_repeat_in_both_folders_is_inconclusive(folder, failure):
     write_robot(f"(RUNNER_FOLDERS.get() is None or {failure})", "run.duration_s = 0.05")
     law = Path("law.py")
     law.write_text(f"from protocol.process.runner_files import RUNNER_FOLDERS{law.read_text()}")
-    done = decmesh(command[0], "robot.toml", *command[1:], cwd=folder)
+    done = decmesh("test", "robot.toml", cwd=folder)
     assert done.returncode == 25
     assert "only in a repeat" in " ".join(done.stdout.split())
+
+
+def test_a_plain_run_whose_code_needs_its_real_folder_covers_only_the_run(folder):
+    write_robot(f"(not {IS_COPY} or 1 / 0)", "run.duration_s = 0.05")
+    done = decmesh("run", "robot.toml", "--twin", "--no-mcap", cwd=folder)
+    assert (done.returncode, "real folder" in done.stderr) == (0, False)
+    assert "covers only the run" in " ".join(done.stdout.split())
 
 
 @pytest.mark.parametrize(("is_stable", "note_count"), [("False", 0), (IS_COPY, 1)])

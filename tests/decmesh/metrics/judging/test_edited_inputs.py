@@ -1,4 +1,4 @@
-"""A follow-up that has read another writer's edit is no evidence for a pass."""
+"""A follow-up that has read another writer's edit is no evidence, for a pass or against it."""
 
 import subprocess
 
