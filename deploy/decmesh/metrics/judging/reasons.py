@@ -11,8 +11,13 @@ from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.verdicts import lost_warning
 from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.junit import JunitCase
-from plant_server.session.record import COMPLETE
+from plant_server.session.record import COMPLETE, CUT_OFF, STOPPED
+from plant_server.session.termination import DIED
+
+SHUTDOWN_TICKS = 200
+"""The ticks for which a plant can outlive its boards if all processes are ended together."""
 
 
 def run_reasons(
@@ -39,6 +44,19 @@ def run_reasons(
         yield Reason(Category.UNFINISHED, "the time range omits the start of the run")
     if run.ending == COMPLETE and run.recording is not None and not run.recording.complete:
         yield Reason(Category.UNFINISHED, "the recording is incomplete")
+
+
+def without_final_deaths(run: Trajectory, warnings: list[RunVerdict]) -> list[RunVerdict]:
+    """Omit the warnings about boards that exited just before a run was stopped or killed.
+
+    After a kill of the launcher, each process stops by itself, and the plant need not be the first.
+    """
+    if run.ending not in (STOPPED, CUT_OFF):
+        return warnings
+    deaths, from_tick = run.lost.deaths, run.end_tick - SHUTDOWN_TICKS
+    earlier = {joint for joint, tick, why in deaths if tick < from_tick or why != DIED}
+    final = {death.joint for death in deaths} - earlier
+    return [w for w in warnings if w.kind != VerdictKind.BOARD_DEATH or w.joint not in final]
 
 
 def requirement_reasons(results: Iterable[RequirementResult]) -> Iterator[Reason]:
