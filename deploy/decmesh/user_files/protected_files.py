@@ -8,6 +8,7 @@
 4. `logging` writes to no file, because the handlers of the first run outlive it.
 5. A symbolic link holds no data, so it is removed and renamed as usual. Rule 1 covers its target.
 6. If another program rewrites a file whose copy was removed, its path leads to the original again.
+7. With a scratch copy, the run's FIFOs lead to the null device, so that no reader is fed twice.
 
 This replaces the functions of Python that take paths, and `runner_files` those of a host library.
 It reaches neither other programs nor native modules, nor the threads that were running before.
@@ -33,6 +34,8 @@ from protocol.process.runner_files import RUNNER_FOLDERS
 
 COPIES_PREFIX = "decmesh-copies-"
 DEVICE_FOLDERS = "/dev/", "/proc/", "/sys/"
+WITHHELD = "withheld"
+"""The mark among the copies that `runner_files.c` makes too."""
 _Function = Callable[..., Any]
 IS_OWN_READ = ContextVar("is_own_read", default=False)
 _CURRENT: ContextVar[_Copies] = ContextVar("copies")
@@ -107,6 +110,9 @@ class _Copies:
         self, function: _Function, path: Any, flags: int, *rest: Any, **options: Any
     ) -> Any:
         """Redirect `os.open`."""
+        if self._is_withheld(path):
+            (self.runner_folders()[0] / WITHHELD).mkdir(parents=True, exist_ok=True)
+            return function(os.devnull, flags, *rest, **options)
         if not flags & (os.O_WRONLY | os.O_RDWR):
             return self.read(function, path, flags, *rest, **options)
         is_replaced = flags & os.O_CREAT and flags & (os.O_TRUNC | os.O_EXCL)
@@ -180,6 +186,11 @@ class _Copies:
             self._created.add(_real(self.folder))  # A custom opener must not copy a copy.
         return Path(self.folder)
 
+    def _is_withheld(self, path: Any) -> bool:
+        if self._scratch is None or not Path(real := _real(path)).is_fifo():
+            return False
+        return not (self._is_new(real) or self._scratch in Path(real).parents)
+
     def _is_old_folder(self, path: Any) -> bool:
         return not (_is_link(path) or self._is_new(real := _real(path))) and Path(real).is_dir()
 
@@ -238,8 +249,8 @@ def has_interfered() -> bool:
 
 
 def has_withheld() -> bool:
-    """Return whether it has kept C code from a FIFO or a command, as it does in a scratch copy."""
-    return (folders := RUNNER_FOLDERS.get()) is not None and (folders()[0] / "withheld").exists()
+    """Return whether it has kept the code from a FIFO or a command, as in a scratch copy."""
+    return (folders := RUNNER_FOLDERS.get()) is not None and (folders()[0] / WITHHELD).exists()
 
 
 @contextmanager

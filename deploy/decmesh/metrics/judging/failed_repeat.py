@@ -6,7 +6,7 @@ succeeds, and healthy code has calls that fail. It only knows whether it `has_in
 1. A follow-up can fail only if its code has got through the ticks of the run, with the motion of
    the run (`Reproduction`). A later crash counts only if the protection has not interfered. A
    follow-up that differs and passes still counts, because a law may learn outside its folder.
-2. A plain run never uses the real folder, where C code would feed its FIFOs and start its programs
+2. A plain run never uses the real folder, where code would feed its FIFOs and start its programs
    again. If the copy cannot repeat the run, that folder might, so the verdict covers only the run.
    But if the code has failed after the protection interfered with its files alone, the real folder
    would not help, because it has the same protection. That run is inconclusive.

@@ -42,6 +42,16 @@ class Law:
         load = seen.body.supported
         return -(load.mass_kg * 9.81 * load.x_m + 60 * seen.error_rad + 20 * seen.rate_rad_s)
 """
+PLOTTING_LAW = """
+class Law:
+    def __init__(self, config):
+        self.plot = open("plot", "wb", buffering=0)
+
+    def torque_nm(self, seen):
+        self.plot.write(b".")
+        load = seen.body.supported
+        return -(load.mass_kg * 9.81 * load.x_m + {kp} * seen.error_rad + 20 * seen.rate_rad_s)
+"""
 LIMP, LATE, UNSTABLE = (
     f"board.hip.params.{each}" for each in ("goes_limp=1", "check_tick=2000", "kp=-500")
 )
@@ -110,6 +120,17 @@ def test_a_plain_run_feeds_no_fifo_and_starts_no_program_twice(
     assert len(uses) == (RUN_TICKS if need == "fifo" else 1)
     assert code == expected, output
     assert ONLY_THE_RUN in output
+
+
+@pytest.mark.parametrize(("kp", "expected"), [(60, ExitCode.OK), (-100, ExitCode.VIOLATED)])
+def test_a_python_law_is_followed_up_without_feeding_its_fifo_again(kp, expected):
+    Path("plotting.py").write_text(PLOTTING_LAW.format(kp=kp))
+    os.mkfifo("plot")
+    with os.fdopen(os.open("plot", os.O_RDONLY | os.O_NONBLOCK), "rb") as plotter:
+        code, output = outcome(RUN, "board.hip.controller=plotting:Law", "run.duration_s=0.05")
+        assert plotter.read() == b"." * 10
+    assert code == expected, output
+    assert ONLY_THE_RUN not in output
 
 
 def test_a_gate_gives_such_a_law_its_real_folder(monkeypatch):
