@@ -1,16 +1,19 @@
 """The conditions of a scenario's links excuse some failed elections, but not most.
 
-The loss, delay and traces that links have from start to end describe the robot's network. Events
-and dead links do not, so the failures that they or other faults touch are left out. So are those
-before a heal. The rest must outnumber the correct elections at 95 % confidence: 5 of 5, 15 of 20,
-or 59 of 100. The trials of `stress` and of claims ask whether the robot stands, and do not apply
-this rule.
+The loss, delay and traces that links have from start to end describe the robot's network. So does
+an event of the first epoch that never ends. Other events and dead links do not, so the failures
+that they or other faults touch are left out, unless the delays alone must fail every election. So
+are those before a heal. The rest must outnumber the correct elections at 95 % confidence: 5 of 5,
+15 of 20, or 59 of 100.
+
+The trials of `stress` and of claims ask whether the robot stands, and do not apply this rule.
 """
 
 from collections.abc import Iterator
 
 from decmesh.metrics.injected.faults import Fault, dead_or_perfect, faulty_links
 from decmesh.metrics.injected.history import fault_history
+from decmesh.metrics.injected.intervals import NEVER
 from decmesh.metrics.network.election_recovery import START, reaction_ticks
 from decmesh.metrics.network.election_suspects import Suspect, Suspects, prolonged
 from decmesh.metrics.network.failed_elections import FailedElections
@@ -18,9 +21,10 @@ from decmesh.metrics.network.touched_elections import Reach, attribute_touched
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
+from decmesh.stability.rounds import must_fail
 from decmesh.tabular.columns import Flags
 from decmesh.tabular.confidence import is_most
-from protocol.robot.events import PERFECT
+from protocol.robot.events import PERFECT, LinkCommand
 from protocol.robot.link_conditions import late_ticks_max, loss_rate
 
 MORE_ROUNDS = "these links need more election.rounds; see decmesh check"
@@ -38,7 +42,11 @@ def links_fail_most(
     correct = len(epochs.number) - len(failed.rows)
     if len(failed.rows) <= correct or not (suspects.losses or suspects.delays):
         return False
-    events, after_ticks = [*_link_events(run)], scenario.election.period_ticks
+    election = scenario.election
+    is_predicted = not (scenario.has_custom_election or election.has_own_timers or election.air)
+    if suspects.delays and is_predicted and must_fail(scenario):
+        return is_most(len(failed.rows), len(epochs.number))
+    events, after_ticks = [*_link_events(run)], election.period_ticks
     if scenario.has_custom_election:  # It gets time to recover.
         events, after_ticks = [*events, Suspect(START)], reaction_ticks(run)
     failed.attribute(prolonged(events, after_ticks))
@@ -55,8 +63,13 @@ def _link_events(run: Trajectory) -> Iterator[Suspect]:
         yield Suspect(dead.fault, pairs=dead.pairs)
     links = fault_history(run).links
     healed = {fault: heal.tick for heal in links.heals for fault in heal.faults}
+    later = (event.command for event in run.scenario.events if event.tick >= run.end_tick)
+    is_final = not any(isinstance(command, LinkCommand) for command in later)
     for each in links.faults:
-        if end_tick := healed.get(each) if each.is_initial else max(each.end_ticks.values()):
+        last_tick = max(each.end_ticks.values())
+        is_lasting = is_final and each.tick < run.scenario.election.period_ticks
+        is_condition = each.is_initial or (is_lasting and last_tick == NEVER)
+        if end_tick := healed.get(each) if is_condition else last_tick:
             link = PERFECT._replace(**each.command.changes)
             fault = Fault(each.tick, min(end_tick, run.end_tick), "")
             loss = None if late_ticks_max(link) else loss_rate(link)

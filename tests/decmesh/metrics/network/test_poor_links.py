@@ -27,6 +27,10 @@ def event(do, at_s, **keys):
         SLOW | event("loss", 0.0, loss=0.0001),
         {"link.loss": 0.8} | event("loss", 0.2, loss=0.7),
         SLOW | event("heal", 0.2, link="knee-hip"),
+        SLOW | event("loss", 0.1, loss=0.2, duration_s=2.8),
+        event("delay", 0.0, delay_ms=2),
+        event("loss", 0.0, loss=0.7),
+        {"link.loss": 0.7} | event("delay", 0.0, delay_ms=1, link="knee-hip"),
     ],
 )
 def test_links_that_fail_most_elections_fail_the_run(settings):
@@ -40,6 +44,8 @@ def test_links_that_fail_most_elections_fail_the_run(settings):
         SLOW | {"run.duration_s": 0.4},
         SLOW | event("heal", 2.5),
         event("delay", 0.0, delay_ms=2, duration_s=5),
+        event("loss", 0.0, loss=0.7, duration_s=5),
+        event("loss", 0.5, loss=0.7),
         {"link": [{"link": "knee-hip", "loss": 1}], "failsafe.mode": "fail-operational"},
     ],
 )
