@@ -78,7 +78,7 @@ def test_events_take_effect_in_the_next_tick_and_replay(tmp_path: Path) -> None:
     result = robot.result()
     events = [(event.tick, event.what) for event in result.events if event.tick > 0]
     assert events[:4] == [(50, "push"), (51, "link"), (51, "sides"), (52, "unplug")]
-    assert result.events[-1].time_s == pytest.approx(0.08)
+    assert result.events[-1].time_s == pytest.approx(0.081)  # The cut lasts its 30 ticks.
     assert result.ending == "stopped"
     spool = read_spool_of(result.save(tmp_path / "run"))
     assert first_difference(spool) is None

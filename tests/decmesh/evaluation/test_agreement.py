@@ -11,6 +11,7 @@ from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.metrics.judging import durations
 from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.metrics.judging.judgement import Status, status_for
+from decmesh.metrics.judging.kinds import Category
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.runner import Sweep
@@ -86,6 +87,8 @@ def assert_agreement(subject, plan, outcome):
     assert subject.longer_scenario(longer, own) == subject.scenario_of(longer)
     event = event_run(subject, plan)
     reasons = event.counted(verdict_gate())
+    if plan.loss or plan.impairment:  # Only a run fails because its links fail most elections.
+        reasons = [each for each in reasons if each.category is not Category.FAULTY_ELECTIONS]
     assert outcome.failed == (status_for(reasons) is Status.FAIL), plan
     if not outcome.failed and any(reason.kind == "lost-event" for reason in reasons):
         assert outcome.rested, plan
