@@ -103,6 +103,7 @@ def test_a_host_without_the_code_gets_a_remedy_that_works(at_s, end, policy, tmp
     (reason,) = analysis.judgement.counted(analysis.gate)
     assert analysis.status == "inconclusive"
     assert ("decmesh test" in reason.message, "--strict" in reason.message) == (True, False)
+    assert "only in a repeat" not in reason.message
     longer = [judged_without_code(1 + int(s)) for s in re.findall(r"by (\d+) s", reason.message)]
     # A strict run demands the follow-up itself, which no length replaces.
     is_remedy = bool(end) and policy is FollowUpPolicy.NEVER
