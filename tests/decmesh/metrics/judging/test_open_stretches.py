@@ -70,12 +70,13 @@ def test_a_permanent_overlap_confirms_no_limit(policy):
 
 @slow
 @pytest.mark.parametrize(
-    ("cut_s", "expected"), [(22, ["pass", "pass"]), (302, ["inconclusive", "fail"])]
+    ("cut_s", "limit_s", "status"),
+    [(22, 60, "pass"), (302, 60, "fail"), (500, 400, "inconclusive")],
 )
-def test_a_longer_run_decides_a_cut_that_outlasts_the_follow_up(cut_s, expected):
-    short, long = (chain(cut(0.55, cut_s), duration_s=end_s) for end_s in (1, 4))
-    statuses = [result_of(run, FollowUpPolicy.TEST).status for run in (short, long)]
-    assert statuses == expected
+def test_a_long_cut_is_judged_by_the_part_that_the_follow_up_shows(cut_s, limit_s, status):
+    run = chain(cut(0.55, cut_s), duration_s=1)
+    result = result_of(run, FollowUpPolicy.TEST, f"leaderless_ms <= {limit_s * 1000}")
+    assert result.status == status
 
 
 @slow
