@@ -167,16 +167,14 @@ def _draw_angles(axes: Axes, motion: BipedMotion) -> None:
     mark_faults(axes, motion.run, marked, label_rows(marked))
 
 
-def draw_pose(
-    axes: Axes, pose: BipedPose, stance: Stance, axis: int, colour: Any, width: float = 1.0
-) -> None:
+def draw_pose(axes: Axes, pose: BipedPose, stance: Stance, axis: int, colour: Any) -> None:
     """Draw a stick figure from the side (`axis` 0) or the front (1), with its centre of mass."""
     for name, *ends_m in pose.lines_m:
         dashed = axis == 0 and name.startswith(SIDES[1])
         line = np.array(ends_m)[:, [axis, 2]].T
-        axes.plot(*line, color=colour, linewidth=width, linestyle=(0, (2, 1.2)) if dashed else "-")
+        axes.plot(*line, color=colour, linewidth=1.0, linestyle=(0, (2, 1.2)) if dashed else "-")
     for corners_m in pose.soles_m:
-        axes.fill(*np.array(corners_m)[:, [axis, 2]].T, color=colour, linewidth=1.4 * width)
+        axes.fill(*np.array(corners_m)[:, [axis, 2]].T, color=colour, linewidth=1.4)
     across_m = (stance.trunk.com_x_m, stance.trunk.com_y_m)[axis]
     axes.plot(
         across_m,
@@ -184,7 +182,7 @@ def draw_pose(
         "o",
         color="white",
         markeredgecolor=colour,
-        markersize=2.0 + width,
+        markersize=3.0,
         markeredgewidth=0.7,
         zorder=5,
     )
