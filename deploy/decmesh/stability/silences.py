@@ -12,6 +12,7 @@ from itertools import pairwise
 
 from decmesh.scenario.bus_forecast import bus_deliveries
 from plant_server.bus.scheduler import Link
+from protocol.counts import first_names
 from protocol.robot.events import LinkParameters
 from protocol.robot.link_faults import LinkModel
 from protocol.robot.link_stack import LinkSchedule, LinkStack, TraceStep
@@ -37,18 +38,15 @@ def timeout_warnings(scenario: Scenario) -> Iterator[str]:
     if not (tripped := [link for link, ticks in silences.items() if ticks >= timeout_ticks]):
         return
     joints, tick_ms = scenario.joints, 1e3 * scenario.run.tick_s
-    names = ", ".join(
-        f"{joints[sender]} → {joints[other]}" for sender, other in tripped[:NAMED_MAX]
-    )
-    more = f" and {len(tripped) - NAMED_MAX} more" * (len(tripped) > NAMED_MAX)
+    links = [f"{joints[sender]} → {joints[other]}" for sender, other in tripped]
     longest_ticks = max(silences.values())
     fix = f"use at least --set network.neighbour_timeout_ms={(longest_ticks + 1) * tick_ms:.12g}"
     if longest_ticks + 1 >= _simulated_ticks(scenario, _links(scenario)):
         fix = "no timeout is long enough while a link delivers no frame"
     yield (
         f"network.neighbour_timeout_ms: {timeout_ticks * tick_ms:g} ms is too short, so boards take"
-        f" working neighbours for absent; the links {names}{more} can be silent for up to"
-        f" {longest_ticks * tick_ms:g} ms without any event; {fix}"
+        f" working neighbours for absent; the links {first_names(links, NAMED_MAX)} can be silent"
+        f" for up to {longest_ticks * tick_ms:g} ms without any event; {fix}"
     )
 
 

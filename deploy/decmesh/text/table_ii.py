@@ -18,6 +18,7 @@ from decmesh.metrics.summary import Summary
 from decmesh.progress import PlainConsole
 from decmesh.text.abbreviations import meanings
 from plant_server.session.record import DIVERGED, FELL
+from protocol.counts import all_names
 
 TEXT_COLUMNS = 92
 RELATIVE = 0.10
@@ -157,7 +158,7 @@ def path_line(original: dict[str, float | None], distributed: dict[str, float | 
         if before is not None and after is not None:
             verb = "reduce" if after < before else "increase" if after > before else "do not change"
             changes[verb].append(row.label)
-    clauses = [f"{verb} the {_joined(labels)}" for verb, labels in changes.items() if labels]
+    clauses = [f"{verb} the {all_names(labels)}" for verb, labels in changes.items() if labels]
     return f"CoM path: elections {'; they '.join(clauses)}."
 
 
@@ -289,8 +290,3 @@ def _listed(lines: Sequence[Footnote], style: str) -> Table:
     for line in lines:
         grid.add_row(f" {line.mark}", line.text, style=style)
     return grid
-
-
-def _joined(labels: Sequence[str]) -> str:
-    *others, last = labels
-    return f"{', '.join(others)} and {last}" if others else last

@@ -18,6 +18,7 @@ from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.claim_spaces import ClaimSpace, TimedSpace, claim_space
 from decmesh.tolerance.searches.loss import RATES
 from decmesh.tolerance.searches.results import StressResult, ToleranceRow
+from protocol.counts import first_names
 
 MARGIN = 0.5
 """The largest share of a result that is claimed."""
@@ -76,7 +77,9 @@ def omitted_rows(result: StressResult, subject: Subject, claims: Mapping[str, st
     for kind, loss in (("loss", result.loss), ("bursts", result.bursts)):
         if loss is not None and kind not in claims:
             labels[AT_REST if loss.rested else "no high enough rate was confirmed"].append(kind)
-    return [f"No claim for {_listed(names)}: {reason}." for reason, names in labels.items()]
+    return [
+        f"No claim for {first_names(names, NAMES_MAX)}: {why}." for why, names in labels.items()
+    ]
 
 
 def _omission(
@@ -91,11 +94,6 @@ def _omission(
     if kinds := {each.kind for each in targets if (each.kind, each.name) not in rows}:
         return f"such a claim also needs a full search of the {' and '.join(sorted(kinds))} rows"
     return "no long enough outage passed with each of the claim's fault types"
-
-
-def _listed(names: list[str]) -> str:
-    more = len(names) - NAMES_MAX
-    return ", ".join(names[:NAMES_MAX]) + f" and {more:,} more" * (more > 0)
 
 
 def _loss_claims(result: StressResult, subject: Subject) -> Iterator[tuple[str, str]]:

@@ -2,6 +2,8 @@
 
 from collections.abc import Iterable
 
+from protocol.counts import first_names
+
 NAMES_MAX = 40
 """A line lists this many names and counts the rest."""
 
@@ -22,12 +24,7 @@ class DiagnosticGroups:
     def lines(self) -> tuple[str, ...]:
         """Return one line for each statement that has names."""
         return tuple(
-            f"{statement}: {_listed(list(names))}"
+            f"{statement}: {first_names(list(names), NAMES_MAX)}"
             for statement, names in self._names.items()
             if names
         )
-
-
-def _listed(names: list[str]) -> str:
-    more = f" and {len(names) - NAMES_MAX} more" if len(names) > NAMES_MAX else ""
-    return ", ".join(names[:NAMES_MAX]) + more

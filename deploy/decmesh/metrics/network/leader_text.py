@@ -5,7 +5,7 @@ from itertools import pairwise
 
 from decmesh.metrics.network.leader_causes import Relation, StretchCause
 from decmesh.metrics.network.leader_count import Stretch
-from protocol.counts import counted
+from protocol.counts import all_names, counted
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import all_pairs
 
@@ -34,6 +34,6 @@ def boards_text(scenario: Scenario, boards: Sequence[int], named_max: int = 2) -
     """Name a few boards, or the ends of a chain. Count any others."""
     names = [scenario.joints[board] for board in boards]
     if len(names) <= named_max:
-        return " and ".join(filter(None, [", ".join(names[:-1]), *names[-1:]]))
+        return all_names(names)
     is_chain = set(pairwise(boards)) <= set(all_pairs(scenario.adjacency))
     return f"{names[0]} to {names[-1]}" if is_chain else counted(len(names), "board")

@@ -26,6 +26,7 @@ from decmesh.scenario.schema.event_tables import (
 )
 from decmesh.scenario.settings import SAME_EVENTS, joints_of, value_of
 from decmesh.scenario.user_code.precedence import precedence_notes
+from protocol.counts import first_names
 
 Layers = Sequence[tuple[Path | None, dict[str, Any]]]
 """The own tables of each file, base first, and then those of settings, which have no path."""
@@ -122,8 +123,7 @@ def dropped_board_notes(files: Layers, *, only_partial: bool = False) -> Iterato
         kept = [joint for joint in inherited if joint in listed]
         if dropped and listed and (kept or not only_partial) and not new.is_explained:
             base = next(layer for layer in reversed(layers[:index]) if layer.file)
-            more = len(dropped) - JOINTS_SHOWN
-            names = ", ".join(dropped[:JOINTS_SHOWN]) + (f" and {more} more" if more > 0 else "")
+            names = first_names(dropped, JOINTS_SHOWN)
             example = f"{BOARD}.{(kept or inherited)[-1]}"
             form = f"[{example}] instead of [[board]]" if new.file else f"--set {example}.KEY=VALUE"
             yield (
