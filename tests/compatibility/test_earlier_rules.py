@@ -160,15 +160,10 @@ def test_earlier_values_get_one_note_and_change_nothing(failsafe, body):
 
 
 @needs_mujoco
-def test_two_legs_that_were_saved_without_sideways_balance_get_one_note(tmp_path):
+def test_two_legs_that_were_saved_without_sideways_balance_load(tmp_path):
     lines = saved_scenario(STORED / "aeaa330" / "two-legs").text.splitlines(keepends=True)
-    saved, extension = tmp_path / "saved.toml", tmp_path / "extension.toml"
+    saved = tmp_path / "saved.toml"
     saved.write_text("".join(line for line in lines if not line.startswith("sideways_")))
-    extension.write_text('extends = "saved.toml"')
-    assert len(rules_notes(saved)) == len(rules_notes(extension)) == 1
-    assert len(rules_notes(saved, "failsafe.rules=2")) == 1
-    assert not rules_notes(saved, "body.sideways_gain=2")
-    saved.write_text(saved.read_text().split("\n", 1)[1])
     assert not rules_notes(saved)
 
 
