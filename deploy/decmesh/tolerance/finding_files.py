@@ -101,6 +101,7 @@ class Findings:
             for plan, outcome in outcomes.items()
             for fault in plan.faults
         ]
+        recoveries_ms = (each.recovery_ms for each in outcomes.values() if not each.failed)
         row = ToleranceRow(
             fault=target.kind,
             target=target.name,
@@ -115,6 +116,9 @@ class Findings:
             outages=outages,
             rested=search.budget.rested,
             holder=any(board in self._subject.scenario.holders for board in search.target.boards),
+            passes_at_s=seconds(search.passed_ticks, tick_s) or None,
+            narrowed=search.is_narrowed,
+            recovery_ms=max((each for each in recoveries_ms if each is not None), default=None),
         )
         if (fault := search.shortest) is None:
             return row
