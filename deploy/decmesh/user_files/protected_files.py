@@ -9,6 +9,7 @@
 5. A symbolic link holds no data, so it is removed and renamed as usual. Rule 1 covers its target.
 6. If another program rewrites a file whose copy was removed, its path leads to the original again.
 7. With a scratch copy, the run's FIFOs lead to the null device, so that no reader is fed twice.
+   A program starts there only if the code takes its output, as a reading `popen` does in C.
 
 This replaces the functions of Python that take paths, and `runner_files` those of a host library.
 It reaches neither other programs nor native modules, nor the threads that were running before.
@@ -20,6 +21,7 @@ import io
 import logging
 import os
 import shutil
+import subprocess
 import sys
 import threading
 from collections.abc import Callable, Iterator
@@ -36,6 +38,7 @@ COPIES_PREFIX = "decmesh-copies-"
 DEVICE_FOLDERS = "/dev/", "/proc/", "/sys/"
 WITHHELD = "withheld"
 """The mark among the copies that `runner_files.c` makes too."""
+_UNREAD_OUTPUTS = {None, subprocess.DEVNULL, subprocess.STDOUT}
 _Function = Callable[..., Any]
 IS_OWN_READ = ContextVar("is_own_read", default=False)
 _CURRENT: ContextVar[_Copies] = ContextVar("copies")
@@ -110,8 +113,7 @@ class _Copies:
         self, function: _Function, path: Any, flags: int, *rest: Any, **options: Any
     ) -> Any:
         """Redirect `os.open`."""
-        if self._is_withheld(path):
-            (self.runner_folders()[0] / WITHHELD).mkdir(parents=True, exist_ok=True)
+        if self._is_old_fifo(path) and self._withhold():
             return function(os.devnull, flags, *rest, **options)
         if not flags & (os.O_WRONLY | os.O_RDWR):
             return self.read(function, path, flags, *rest, **options)
@@ -168,6 +170,22 @@ class _Copies:
                 with suppress(OSError):
                     link.unlink()
 
+    def log(self, function: _Function, handler: Any, record: Any) -> Any:
+        """Redirect a record of `logging.FileHandler`."""
+        return self.applies() or function(handler, record)
+
+    def run_command(self, function: _Function, command: Any) -> Any:
+        """Redirect `os.system`."""
+        return function(":" if self._withhold() else command)
+
+    def start(self, function: _Function, process: Any, args: Any, *rest: Any, **given: Any) -> Any:
+        """Redirect the constructor of `Popen`. The stand-in for a plotter must take its input."""
+        is_unread = {given.get("stdout"), given.get("stderr")} <= _UNREAD_OUTPUTS and not rest
+        if is_unread and self.applies() and self._withhold():
+            args = "cat >/dev/null" if given.get("stdin") == subprocess.PIPE else ":"
+            given |= {"shell": True, "executable": None}
+        return function(process, args, *rest, **given)
+
     def runner_folders(self) -> tuple[Path, Path | None]:
         """Return the folders of `RUNNER_FOLDERS`. A scratch copy is removed even after a kill."""
         return (self._scratch or self._own_folder()) / ".decmesh-c-files", self._scratch
@@ -186,8 +204,14 @@ class _Copies:
             self._created.add(_real(self.folder))  # A custom opener must not copy a copy.
         return Path(self.folder)
 
-    def _is_withheld(self, path: Any) -> bool:
-        if self._scratch is None or not Path(real := _real(path)).is_fifo():
+    def _withhold(self) -> bool:
+        """Return whether rule 7 applies, and leave its mark."""
+        if self._scratch is not None:
+            (self.runner_folders()[0] / WITHHELD).mkdir(parents=True, exist_ok=True)
+        return self._scratch is not None
+
+    def _is_old_fifo(self, path: Any) -> bool:
+        if not Path(real := _real(path)).is_fifo():
             return False
         return not (self._is_new(real) or self._scratch in Path(real).parents)
 
@@ -227,7 +251,8 @@ def protected_files(scratch: Path | None = None) -> Iterator[None]:
     gc.collect()  # The controllers of the first run may write their files when they are freed.
     copies = _Copies(scratch)
     with ExitStack() as stack:
-        stack.enter_context(_file_logging_paused(copies.applies))
+        stack.enter_context(_wrapped_method(logging.FileHandler, "handle", copies.log))
+        stack.enter_context(_wrapped_method(subprocess.Popen, "__init__", copies.start))
         stack.callback(_CURRENT.reset, _CURRENT.set(copies))
         stack.callback(RUNNER_FOLDERS.reset, RUNNER_FOLDERS.set(copies.runner_folders))
         for table, name, redirect in _redirects(copies):
@@ -254,14 +279,13 @@ def has_withheld() -> bool:
 
 
 @contextmanager
-def _file_logging_paused(applies: Callable[[], bool]) -> Iterator[None]:
-    handler_class: Any = logging.FileHandler
-    handle = handler_class.handle
-    handler_class.handle = lambda handler, record: applies() or handle(handler, record)
+def _wrapped_method(owner: type, name: str, redirect: _Function) -> Iterator[None]:
+    method = getattr(owner, name)
+    setattr(owner, name, lambda *arguments, **options: redirect(method, *arguments, **options))
     try:
         yield
     finally:
-        handler_class.handle = handle
+        setattr(owner, name, method)
 
 
 def _redirects(copies: _Copies) -> Iterator[tuple[dict[Any, Any], str | None, _Function]]:
@@ -270,6 +294,7 @@ def _redirects(copies: _Copies) -> Iterator[tuple[dict[Any, Any], str | None, _F
         yield vars(module), "open", copies.open_file
     yield vars(os), "open", copies.open_fd
     yield vars(os), "stat", copies.read
+    yield vars(os), "system", copies.run_command
     yield vars(os), "truncate", copies.change
     yield from ((vars(os), name, copies.remove) for name in ("remove", "unlink"))
     yield from ((vars(os), name, copies.move) for name in ("rename", "replace"))

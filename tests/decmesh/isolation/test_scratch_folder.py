@@ -90,10 +90,10 @@ def test_the_folder_of_a_killed_command_is_removed(folder):
 
 def test_a_folder_that_is_added_during_the_repeat_is_copied_too(folder, tmp_path, monkeypatch):
     def work():
-        return subprocess.call(["/bin/sh", "-c", SCRIPT], cwd=START_FOLDER.get()(folder))
+        return subprocess.check_output(["/bin/sh", "-c", SCRIPT], cwd=START_FOLDER.get()(folder))
 
     monkeypatch.chdir(tempfile.mkdtemp(dir=tmp_path))
-    assert call_in_scratch_folder(work, 60) == (0, None)
+    assert call_in_scratch_folder(work, 60) == (b"0\n1\n2\n3\n4\n", None)
     assert_unchanged(folder)
 
 

@@ -43,15 +43,23 @@ class Law:
         return -(load.mass_kg * 9.81 * load.x_m + 60 * seen.error_rad + 20 * seen.rate_rad_s)
 """
 PLOTTING_LAW = """
+import os
+from subprocess import PIPE, Popen
+
 class Law:
     def __init__(self, config):
-        self.plot = open("plot", "wb", buffering=0)
+        self.plot = {plot}
 
     def torque_nm(self, seen):
         self.plot.write(b".")
         load = seen.body.supported
         return -(load.mass_kg * 9.81 * load.x_m + {kp} * seen.error_rad + 20 * seen.rate_rad_s)
 """
+PLOTS = {
+    "fifo": 'open("plot", "wb", buffering=0)',
+    "plotter": 'Popen("cat >$LOGS/plot", shell=True, stdin=PIPE, bufsize=0).stdin',
+    "command": 'open(os.devnull, "wb"); os.system("printf .......... >$LOGS/plot")',
+}
 LIMP, LATE, UNSTABLE = (
     f"board.hip.params.{each}" for each in ("goes_limp=1", "check_tick=2000", "kp=-500")
 )
@@ -123,9 +131,11 @@ def test_a_plain_run_feeds_no_fifo_and_starts_no_program_twice(
 
 
 @pytest.mark.parametrize(("kp", "expected"), [(60, ExitCode.OK), (-100, ExitCode.VIOLATED)])
-def test_a_python_law_is_followed_up_without_feeding_its_fifo_again(kp, expected):
-    Path("plotting.py").write_text(PLOTTING_LAW.format(kp=kp))
+@pytest.mark.parametrize("plot", PLOTS)
+def test_a_python_law_is_followed_up_without_plotting_again(logs, plot, kp, expected):
+    Path("plotting.py").write_text(PLOTTING_LAW.format(kp=kp, plot=PLOTS[plot]))
     os.mkfifo("plot")
+    (logs / "plot").symlink_to(Path("plot").resolve())
     with os.fdopen(os.open("plot", os.O_RDONLY | os.O_NONBLOCK), "rb") as plotter:
         code, output = outcome(RUN, "board.hip.controller=plotting:Law", "run.duration_s=0.05")
         assert plotter.read() == b"." * 10
