@@ -127,69 +127,101 @@ def trace_rounds(scenario: Scenario, loops: Mapping[Link, Loop]) -> Replayed | N
 
 
 def _of_network(scenario: Scenario, loops: Mapping[Link, Loop]) -> Replayed | None:
-    robot, election, tick_s = fixed_robot(scenario), scenario.election, scenario.run.tick_s
+    robot = fixed_robot(scenario)
     loops = {pair: loops[pair] for pair in all_pairs(robot.adjacency) if pair in loops}
     if not loops or expired_sample(scenario):
         return None
-    replay = _replay(scenario, robot, loops)
-    isolated, limit = _isolated(robot, replay), replay.rounds_max
-    least = max(election.rounds, _detour_rounds(robot, loops))
-    split = long_outages(replay, election.period_ticks)
-    rest, whole = ~touches(split, replay.starts, election.period_ticks), slice(None)
-    if not rest.any():  # The outages leave no period, so they are the trace's normal state.
-        split[:], rest[:] = False, True
-
-    @cache
-    def failed(rounds: int) -> Booleans:
-        unreached = replay.failed(election.active_protocol, rounds)
-        return unreached | isolated.take(replay.starts + rounds, axis=0, mode="wrap")
-
-    def rates(rounds: int, rows: Booleans | slice = rest) -> Floats:
-        return np.asarray(failed(rounds)[rows].mean(axis=0))
-
-    def fewest(floors: Floats, most: int, rows: Booleans | slice = rest) -> int | None:
-        return fewest_rounds(lambda r: (rates(r, rows) - floors).max(), least, max(most, least))
-
-    fitting = min(election.period_ticks - 1, limit)
-    most = fitting if rates(fitting).max() <= MOST_FAIL else limit
-    rounds = fewest(rates(most), most) or max(most, least)
-    rounds = election.active_protocol.rounds_in_fitting_period(rounds)
-    is_isolated = isolated.take(replay.starts + rounds, axis=0, mode="wrap")
-    in_outages = _share(failed(rounds) & ~rest[:, None])
-    beyond_period = _share(failed(rounds) & failed(most) & ~is_isolated & rest[:, None])
-    longer = None
-    if in_outages + beyond_period > THOUSANDTH:
-        longer = fewest(isolated.mean(axis=0), limit, whole)
-    if longer and _share(failed(rounds)) <= 2 * _share(failed(longer)) + THOUSANDTH:
-        longer = None  # It must at least halve the failures, since it delays every decision.
-    trace_ticks, lengths = min(loop.ticks for loop in loops.values()), outage_lengths(split)
-    passes = max(replay.ticks // max(loop.ticks for loop in loops.values()), 1)
-    period_ticks = max(election.period_ticks, rounds + 1)
-    elections = trial_elections(scenario)
-    figures = TraceElections(
-        trace_ticks * tick_s,
-        whole=_percentiles(replay.agreed, rounds, tick_s),
-        rest=_percentiles(replay.agreed[rest], rounds, tick_s),
-        failed=_share(failed(election.rounds)),
-        most_fail=is_most(round(rates(election.rounds).mean() * elections), elections),
-        failed_recommended=_share(failed(rounds)),
-        failed_rest=_share(failed(rounds)[rest]),
-        long_outages=ceil(len(lengths) / passes),
-        longest_outage_s=int(lengths.max(initial=0)) * tick_s,
-        in_outages=in_outages,
-        isolated=_share(is_isolated & rest[:, None]),
-        beyond_period=beyond_period,
-        longer_period=(*round_overrides(scenario, longer),) if longer and longer > most else (),
-        unseen_bound=upper_bound(0, max(trace_ticks // period_ticks, 1)),
-        needed_s=ELECTIONS * period_ticks * tick_s,
-    )
+    outcomes = _Outcomes(scenario, robot, loops)
+    rounds = outcomes.enough_rounds()
+    figures = _figures(scenario, loops, outcomes, rounds)
     if figures.failed_rest > MOST_FAIL:
         return Recommendation(None, obstacle=f"most elections fail; {LESS_LOSS}"), figures
-    overrides = [*round_overrides(scenario, rounds)]
-    if election.incomplete == "keep-last" and any((a != 1).any() for a in replay.ages.values()):
+    overrides, ages = [*round_overrides(scenario, rounds)], outcomes.replay.ages.values()
+    if scenario.election.incomplete == "keep-last" and any((each != 1).any() for each in ages):
         overrides.append(EACH_SIDE)
     found = Recommendation(rounds, (*overrides,))
     return with_cost(found, scenario, max(figures.failed_recommended, THOUSANDTH)), figures
+
+
+class _Outcomes:
+    """The failures of a replay for any number of rounds, by start and winner, (e, n)."""
+
+    def __init__(self, scenario: Scenario, robot: Scenario, loops: Mapping[Link, Loop]) -> None:
+        election, self.replay = scenario.election, _replay(scenario, robot, loops)
+        self._protocol, self._isolated = election.active_protocol, _isolated(robot, self.replay)
+        self.failed = cache(self._failed)
+        self.split = long_outages(self.replay, election.period_ticks)
+        self.rest = ~touches(self.split, self.replay.starts, election.period_ticks)
+        if not self.rest.any():  # The outages leave no period, so they are the normal state.
+            self.split[:], self.rest[:] = False, True
+        self._rounds_min = max(election.rounds, _detour_rounds(robot, loops))
+        self.rounds_max = min(election.period_ticks - 1, self.replay.rounds_max)
+        if _share(self.failed(self.rounds_max)[self.rest]) > MOST_FAIL:  # Rule 2
+            self.rounds_max = self.replay.rounds_max
+
+    def isolated(self, rounds: int) -> Booleans:
+        """Return whether the winner is isolated when the election ends."""
+        return self._isolated.take(self.replay.starts + rounds, axis=0, mode="wrap")
+
+    def enough_rounds(self) -> int:
+        """Apply rule 1."""
+        floors = self.failed(self.rounds_max)[self.rest].mean(axis=0)
+        rounds = self._fewest(floors, self.rounds_max, self.rest)
+        return self._protocol.rounds_in_fitting_period(
+            rounds or max(self.rounds_max, self._rounds_min)
+        )
+
+    def rounds_of_longer_period(self, rounds: int) -> int | None:
+        """Return the rounds that leave only the isolation, if they exceed the period.
+
+        They must at least halve the failures of `rounds`, since they delay every decision.
+        """
+        longer = self._fewest(self._isolated.mean(axis=0), self.replay.rounds_max, slice(None))
+        if longer is None or longer <= self.rounds_max:
+            return None
+        halves = _share(self.failed(rounds)) > 2 * _share(self.failed(longer)) + THOUSANDTH
+        return longer if halves else None
+
+    def _failed(self, rounds: int) -> Booleans:
+        return self.replay.failed(self._protocol, rounds) | self.isolated(rounds)
+
+    def _fewest(self, floors: Floats, rounds_max: int, rows: Booleans | slice) -> int | None:
+        """Return the fewest rounds with which no winner fails 1 in 1,000 more than its floor."""
+
+        def excess(rounds: int) -> float:
+            return float((self.failed(rounds)[rows].mean(axis=0) - floors).max())
+
+        return fewest_rounds(excess, self._rounds_min, max(rounds_max, self._rounds_min))
+
+
+def _figures(
+    scenario: Scenario, loops: Mapping[Link, Loop], outcomes: _Outcomes, rounds: int
+) -> TraceElections:
+    replay, rest, tick_s = outcomes.replay, outcomes.rest, scenario.run.tick_s
+    failed, isolated = outcomes.failed(rounds), outcomes.isolated(rounds)
+    in_outages = _share(failed & ~rest[:, None])
+    too_slow = _share(failed & outcomes.failed(outcomes.rounds_max) & ~isolated & rest[:, None])
+    longer = in_outages + too_slow > THOUSANDTH and outcomes.rounds_of_longer_period(rounds)
+    failed_now, elections = outcomes.failed(scenario.election.rounds), trial_elections(scenario)
+    loop_ticks, lengths = [loop.ticks for loop in loops.values()], outage_lengths(outcomes.split)
+    period_ticks = max(scenario.election.period_ticks, rounds + 1)
+    return TraceElections(
+        min(loop_ticks) * tick_s,
+        whole=_percentiles(replay.agreed, rounds, tick_s),
+        rest=_percentiles(replay.agreed[rest], rounds, tick_s),
+        failed=_share(failed_now),
+        most_fail=is_most(round(failed_now[rest].mean() * elections), elections),
+        failed_recommended=_share(failed),
+        failed_rest=_share(failed[rest]),
+        long_outages=ceil(len(lengths) / max(replay.ticks // max(loop_ticks), 1)),
+        longest_outage_s=int(lengths.max(initial=0)) * tick_s,
+        in_outages=in_outages,
+        isolated=_share(isolated & rest[:, None]),
+        beyond_period=too_slow,
+        longer_period=(*round_overrides(scenario, longer),) if longer else (),
+        unseen_bound=upper_bound(0, max(min(loop_ticks) // period_ticks, 1)),
+        needed_s=ELECTIONS * period_ticks * tick_s,
+    )
 
 
 def _share(failed: Booleans) -> float:
