@@ -10,6 +10,7 @@ Rule 3: rates are those of the worst-placed winner, because a body favours some 
         Percentiles are those of all winners. Events are not counted. Of two legs, the one that
         needs more rounds counts.
 Rule 4: the starts overlap, so a trace is evidence only for as many elections as it has periods.
+        A sample counts once, however many periods replay it.
 Rule 5: `keep-last` discards each epoch with a late or lost frame, so more rounds fail more often.
         The figures are those of `each-side`, which is recommended if the trace has such a frame.
 """
@@ -30,7 +31,7 @@ from decmesh.stability.election_network import BOARDS_MAX, Booleans, rounds_need
 from decmesh.stability.expired_samples import expired_sample
 from decmesh.stability.loss_rounds import is_wired_built_in
 from decmesh.stability.recommended_rounds import LESS_LOSS, Recommendation, with_cost
-from decmesh.stability.rounds import round_overrides
+from decmesh.stability.rounds import has_loss, round_overrides
 from decmesh.stability.trace_outages import long_outages, outage_lengths, silences, touches
 from decmesh.stability.trace_replay import NEVER, Ticks, TraceReplay, fewest_rounds
 from decmesh.stability.tree_flooding import THOUSANDTH
@@ -40,6 +41,7 @@ from decmesh.tabular.confidence import is_most, upper_bound
 from decmesh.tabular.percentiles import percentiles
 from module_agent.firmware.failsafe.ground_contact import FLAP_MEMORY_TIMEOUTS, FLAP_TIMEOUTS
 from module_agent.firmware.failsafe.parameters import TIMEOUT_TICKS
+from protocol.robot.events import DELAY_TICKS_MAX
 from protocol.robot.network import Link
 from protocol.robot.occupancy import fixed_robot, scheduled_modules
 from protocol.robot.scenario import Scenario
@@ -126,6 +128,15 @@ def trace_rounds(scenario: Scenario, loops: Mapping[Link, Loop]) -> Replayed | N
     )
 
 
+def link_remedy(scenario: Scenario, loops: Mapping[Link, Loop]) -> str:
+    """Name what must improve on traced links whose elections no rounds save."""
+    if any(loop.is_too_late for loop in loops.values()):
+        limit_ms = 1e3 * DELAY_TICKS_MAX * scenario.run.tick_s
+        return f"reduce the delay, because the boards accept at most {limit_ms:g} ms"
+    loses = any(step.state.loss for loop in loops.values() for step in loop.steps)
+    return LESS_LOSS if loses or has_loss(scenario) else "reduce the delay"
+
+
 def _of_network(scenario: Scenario, loops: Mapping[Link, Loop]) -> Replayed | None:
     robot = fixed_robot(scenario)
     loops = {pair: loops[pair] for pair in all_pairs(robot.adjacency) if pair in loops}
@@ -135,7 +146,8 @@ def _of_network(scenario: Scenario, loops: Mapping[Link, Loop]) -> Replayed | No
     rounds = outcomes.enough_rounds()
     figures = _figures(scenario, loops, outcomes, rounds)
     if figures.failed_rest > MOST_FAIL:
-        return Recommendation(None, obstacle=f"most elections fail; {LESS_LOSS}"), figures
+        obstacle = f"most elections fail; {link_remedy(scenario, loops)}"
+        return Recommendation(None, obstacle=obstacle), figures
     overrides, ages = [*round_overrides(scenario, rounds)], outcomes.replay.ages.values()
     if scenario.election.incomplete == "keep-last" and any((each != 1).any() for each in ages):
         overrides.append(EACH_SIDE)
@@ -205,6 +217,7 @@ def _figures(
     failed_now, elections = outcomes.failed(scenario.election.rounds), trial_elections(scenario)
     loop_ticks, lengths = [loop.ticks for loop in loops.values()], outage_lengths(outcomes.split)
     period_ticks = max(scenario.election.period_ticks, rounds + 1)
+    observation_ticks = max(period_ticks, *(loop.ticks / loop.samples for loop in loops.values()))
     return TraceElections(
         min(loop_ticks) * tick_s,
         whole=_percentiles(replay.agreed, rounds, tick_s),
@@ -219,8 +232,8 @@ def _figures(
         isolated=_share(isolated & rest[:, None]),
         beyond_period=too_slow,
         longer_period=(*round_overrides(scenario, longer),) if longer else (),
-        unseen_bound=upper_bound(0, max(min(loop_ticks) // period_ticks, 1)),
-        needed_s=ELECTIONS * period_ticks * tick_s,
+        unseen_bound=upper_bound(0, max(int(min(loop_ticks) / observation_ticks), 1)),
+        needed_s=ELECTIONS * observation_ticks * tick_s,
     )
 
 

@@ -16,7 +16,7 @@ from decmesh.scenario.prepare import prepare
 from decmesh.scenario.traces.loops import link_loops
 from decmesh.scenario.uses import INSPECT
 from decmesh.stability.rounds import election_remedy
-from decmesh.stability.trace_rounds import EACH_SIDE, trace_rounds
+from decmesh.stability.trace_rounds import EACH_SIDE, link_remedy, trace_rounds
 from protocol.process.exit_codes import ExitCode
 from tests.decmesh.stability.ping_logs import KINDS, round_trips, write_log
 from tests.decmesh.studies.without_figures import without_figures
@@ -87,6 +87,35 @@ def test_rounds_that_fail_every_winner_give_an_error_code_despite_an_outage(tmp_
     assert "use --set election.rounds=" in result.stdout.splitlines()[1]
     rounds = result.stdout.splitlines()[1].rpartition(" ")[2]
     assert check("paper", log, "run.duration_s=2", rounds).exit_code == ExitCode.OK
+
+
+@pytest.mark.parametrize(("interval_s", "observations"), [(1.0, 45), (0.05, 22)])
+def test_a_sample_is_one_observation_at_most(interval_s, observations, tmp_path):
+    _, figures = replayed("paper", write_log(tmp_path / "log.txt", [2.5] * 45, interval_s))
+    assert figures.unseen_bound == pytest.approx(1 - 0.05 ** (1 / observations))
+    assert figures.needed_s == pytest.approx(3000 * max(interval_s, 0.1))
+
+
+@pytest.mark.parametrize(
+    ("times_ms", "remedy"),
+    [
+        ([78.0] * 50, "reduce the delay"),
+        ([78.0] * 40 + [None] * 5 + [78.0] * 5, "reduce the delay"),
+        ([2.5] * 25 + [None] * 5 + [78.0] + [2.5] * 19, "reduce the loss"),
+        ([50.0] * 50, "reduce the delay"),
+    ],
+    ids=["above the limit", "with some loss", "mostly loss", "below the limit"],
+)
+def test_the_remedy_names_what_the_log_has(times_ms, remedy, tmp_path):
+    prepared = prepare("paper", [write_log(tmp_path / "log.txt", times_ms)], INSPECT)
+    loops = link_loops(prepared.written.tree, prepared.scenario)
+    assert link_remedy(prepared.scenario, loops).startswith(remedy)
+
+
+def test_a_slow_link_without_loss_is_answered_with_its_delay(tmp_path):
+    found, _ = replayed("paper", write_log(tmp_path / "log.txt", [78.0] * 50))
+    assert "31 ms" in found.obstacle
+    assert "loss" not in found.obstacle
 
 
 def test_an_omitted_part_is_named_once(pulled_cable):

@@ -1,22 +1,33 @@
 """A whole trace in ticks, for analyses that are not limited to the part that a run uses."""
 
-from typing import Any, NamedTuple
+from dataclasses import dataclass, field
+from typing import Any
 
 from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.link_names import named_pairs
 from decmesh.scenario.schema.event_tables import InitialLinkFaultTable
 from decmesh.scenario.traces.replays import replays
 from decmesh.scenario.traces.samples import Trace
-from decmesh.scenario.traces.steps import Step, distance_ticks_of, merged_steps, state_lengths
+from decmesh.scenario.traces.steps import (
+    Step,
+    distance_ticks_of,
+    merged_steps,
+    sample_state,
+    state_lengths,
+)
 from protocol.robot.network import Link
 from protocol.robot.scenario import Scenario
 
 
-class Loop(NamedTuple):
-    """The states that a link has in one pass of a trace, as in a run."""
+@dataclass(frozen=True)
+class Loop:
+    """The states that a link has in one pass of a trace, as in a run. Its repr is a journal key."""
 
     ticks: int
     steps: tuple[Step, ...]
+    samples: int = field(default=1, repr=False)
+    is_too_late: bool = field(default=False, repr=False)
+    """Whether most of its loss is a delay above the boards' limit."""
 
     @property
     def longest_outage_ticks(self) -> int:
@@ -30,7 +41,9 @@ def loop_of(trace: Trace, timing: LinkTiming, traces: int = 1) -> Loop:
     assert trace.duration_s
     ticks = max(round(1e3 * trace.duration_s / timing.tick_ms), 1)
     steps = merged_steps(trace, ticks, timing, distance_ticks_of(traces))
-    return Loop(ticks, tuple(step for step in steps if step.tick < ticks))
+    lost = sum(sample.loss for sample in trace.samples)
+    late = sum(sample_state(sample, timing).loss - sample.loss for sample in trace.samples)
+    return Loop(ticks, tuple(s for s in steps if s.tick < ticks), len(trace.samples), late > lost)
 
 
 def link_loops(tree: dict[str, Any], scenario: Scenario) -> dict[Link, Loop]:
