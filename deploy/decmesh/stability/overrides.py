@@ -1,6 +1,7 @@
 """Servo settings as overrides for `--set`, in which advice is given."""
 
 from collections.abc import Callable, Iterator, Sequence
+from fnmatch import fnmatchcase
 
 from protocol.robot.gains import load_stiffness_nm_rad, upright_gains
 from protocol.robot.scenario import Scenario
@@ -8,12 +9,14 @@ from protocol.robot.scenario import Scenario
 Overrides = tuple[str, ...]
 Apply = Callable[[Sequence[str]], Scenario]
 """A function that loads the scenario with further overrides, or raises `ScenarioError`."""
+NO_ELECTIONS = "election.enabled=false"
 
 
 def merged(first: Overrides, later: Sequence[str]) -> Overrides:
-    """Return both lists in order, without the overrides that a later one replaces."""
-    replaced = {each.partition("=")[0] for each in later}
-    return *(each for each in first if each.partition("=")[0] not in replaced), *later
+    """Return both lists in order, without the overrides that a later one makes ineffective."""
+    replaced = [f"{each.partition('=')[0]}=*" for each in later]  # A key can have `board.*`.
+    replaced += ["election.*"] * (NO_ELECTIONS in later)
+    return *(each for each in first if not any(fnmatchcase(each, r) for r in replaced)), *later
 
 
 def damping_overrides(scenario: Scenario, kd_nm_s_rad: dict[int, float]) -> Iterator[Overrides]:

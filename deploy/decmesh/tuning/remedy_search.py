@@ -1,7 +1,6 @@
 """The verdict of `check` on late frames, and its search for one complete remedy.
 
-1. Advice is verified only if the advised robot has passed a trial run. In every other case,
-   `Stability.unconfirmed` has the reason. Advice with which a trial falls or shakes is withheld.
+1. A candidate with which a trial run falls or shakes is skipped. `confirmed_check` judges the rest.
 2. A remedy changes the network if that suffices, and gains or motors only on a bus that carries all
    frames.
 3. A problem that the robot has on ideal links too is not blamed on its network.
@@ -15,7 +14,7 @@ from itertools import islice
 from msgspec.structs import replace
 
 from decmesh.metrics.judging import gates
-from decmesh.metrics.judging.judgement import Reason
+from decmesh.metrics.judging.judgement import Reason, Status
 from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.stability.advice import LegStability, least_stable_leg, stabilising_overrides
 from decmesh.stability.bus import delay_overrides, is_overloaded, without_bus
@@ -41,8 +40,8 @@ from protocol.robot.scenario import Scenario, ScenarioError
 REMEDIES_MAX = 7
 """Each costs a trial run."""
 Show = Callable[[str], object]
-Trial = Callable[[], list[Reason]]
-"""Returns the `trial_problems` of the unchanged robot, which it simulates only once."""
+Trial = Callable[[Overrides], list[Reason]]
+"""Returns the `trial_problems` of the robot with overrides, which it simulates only once."""
 
 
 def with_remedy(
@@ -110,8 +109,7 @@ class _TrialSearch:
         """Return the result of a trial run with these overrides. Raises `ScenarioError`."""
         if overrides not in self._trials:
             self._show(f"trial run {len(self._trials) + 1}")
-            problems = trial_problems(self._apply(overrides)) if overrides else self._trial()
-            self._trials[overrides] = problems
+            self._trials[overrides] = self._trial(overrides)
             self._show(f"searching for a remedy, after trial run {len(self._trials)}")
         return self._trials[overrides]
 
@@ -149,13 +147,20 @@ class _TrialSearch:
     def _stands(self, overrides: Overrides) -> bool:
         return not any(map(gates.shows_instability, self._problems(overrides)))
 
+    def _remaining(self, remedy: Overrides) -> list[Reason]:
+        """Return the network's problems. The rounds for loss have their own recommendation."""
+        ignored = VerdictKind.FAILED_ELECTIONS if has_loss(self._scenario) else None
+        return [each for each in self._of_network(self._problems(remedy)) if each.kind != ignored]
+
+    def _helps(self, remedy: Overrides) -> bool:
+        return self._stands(remedy) and all(
+            each.status is not Status.FAIL for each in self._remaining(remedy)
+        )
+
     def _cures(self, remedy: Overrides) -> bool:
         """Return whether a further `check` would find no problem of the network or the loop."""
         with suppress(ScenarioError):
-            kinds = {each.kind for each in self._of_network(self._problems(remedy))}
-            if has_loss(self._scenario):  # The rounds for loss have their own recommendation.
-                kinds.discard(VerdictKind.FAILED_ELECTIONS)
-            if self._stands(remedy) and not kinds:
+            if self._stands(remedy) and not self._remaining(remedy):
                 changed = self._apply(remedy)
                 is_modelled = not delay_overrides(changed)
                 return not is_modelled or switched_stability(_model(changed)).stable is not False
@@ -189,13 +194,10 @@ class _TrialSearch:
 
     def _gains_after(self, network: Overrides) -> Overrides:
         if network:
-            return _with_gains(network, self._apply, self._stands)
+            return _with_gains(network, self._apply, self._helps)
         return stabilising_overrides(self._scenario, self._leg, self._apply, self._stands)
 
     def _advised(self, result: Stability, advice: Overrides) -> Stability:
-        if not advice:
-            reason = "no change that was tried passed a trial run" if any(self._trials) else None
-            return result._replace(unconfirmed=reason or result.unconfirmed)
-        problems = self._problems(advice)
-        reason = f"in a trial run with the advice, {problems[0].message}" if problems else None
-        return result._replace(advice=advice, unconfirmed=reason)
+        if advice or not any(self._trials):
+            return result._replace(advice=advice)
+        return result._replace(unconfirmed="no change that was tried passed a trial run")

@@ -154,7 +154,7 @@ def test_the_duration_for_an_event_after_the_end_is_accepted(tick_ms):
 @pytest.mark.slow
 def test_check_prints_a_whole_file_for_a_built_in_scenario(tmp_path):
     (text,) = re.findall(
-        r"(?s) +extends = .*?spare_links = .*?\n", decmesh("check", "paper").stdout
+        r"(?s) +extends = .*?spare_links = .*?\n", decmesh("check", "paper", "--verbose").stdout
     )
     (file := tmp_path / "ring.toml").write_text(textwrap.dedent(text), encoding="utf-8")
     assert load(str(file)).spare_links

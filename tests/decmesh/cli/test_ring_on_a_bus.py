@@ -62,7 +62,7 @@ def test_a_spare_link_is_suggested_where_it_bridges_a_cut(settings, is_suggested
 )
 def test_no_ring_is_advised_more_rounds_than_its_frames_count(settings, tmp_path):
     assert not redundancy(load("chain", [*FIVE, *settings])).suggested_links
-    for command in (["check"], ["run", "--twin", "--no-mcap", "--duration", "0.5"]):
+    for command in (["check", "--verbose"], ["run", "--twin", "--no-mcap", "--duration", "0.5"]):
         result = decmesh(*command, "chain", *options(*FIVE, *settings), cwd=tmp_path)
         assert result.stdout
         assert "Traceback" not in result.stderr

@@ -97,6 +97,6 @@ def test_a_loss_is_brief_if_it_always_halves_within_a_period(changes, is_brief):
 @pytest.mark.parametrize(("end_s", "is_printed"), [(1.01, False), (3, True)])
 def test_only_a_lasting_loss_gets_a_printed_share_and_json_has_both(end_s, is_printed):
     command = "check", "paper", "--set", loss_events((1, 0.9), (end_s, 0))
-    assert ("% of epochs" in decmesh(*command).stdout) == is_printed
+    assert ("% of epochs" in decmesh(*command, "--verbose").stdout) == is_printed
     report = json.loads(decmesh(*command, "--json").stdout)
     assert report["loop"]["agreement"]["several_winners"] > 0.5

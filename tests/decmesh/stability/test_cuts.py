@@ -136,7 +136,11 @@ def test_each_side_has_a_winner_unless_it_is_isolated(mode, enabled):
 
 
 def test_stable_cuts_take_one_line():
-    lines = [line for line in check("paper").splitlines() if "cut" in line or "-knee" in line]
+    lines = [
+        line
+        for line in check("paper", "--verbose").splitlines()
+        if "cut" in line or "-knee" in line
+    ]
     assert lines == [
         "with one link cut (basic mode): stable for every link",
         "links whose loss splits the network: ankle-knee, knee-hip",

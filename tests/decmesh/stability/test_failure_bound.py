@@ -39,7 +39,7 @@ def test_check_prints_the_bound_and_no_warning(name, settings, outcome):
 @pytest.mark.slow
 def test_an_exact_rate_replaces_the_bound():
     """The value of an end board crosses two links, with one attempt on each."""
-    printed = decmesh("check", "paper", "--set=link.loss=5e-5").stdout
+    printed = decmesh("check", "paper", "--set=link.loss=5e-5", "--verbose").stdout
     assert "0.010 % for the worst-placed winner" in printed
     assert "95 % confidence" not in printed
 

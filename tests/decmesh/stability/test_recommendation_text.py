@@ -6,8 +6,7 @@ import shlex
 
 import pytest
 
-from decmesh.stability.advice_text import RECOMMENDED_NOTE
-from decmesh.stability.recommendation_text import NO_ROUNDS, RESOLVED
+from decmesh.stability.recommendation_text import NO_ROUNDS, ONLY_ELECTIONS, RESOLVED
 from decmesh.stability.redundancy_text import SPARE_LOSS_NOTE
 from tests.commands import decmesh
 from tests.decmesh.stability.headline import expected_code
@@ -32,7 +31,7 @@ def report(words, *options):
 
 
 def test_the_recommendation_comes_first_and_other_rounds_name_their_purpose():
-    _, answer, cost, warning, *others = check(f"{LOSSY} link.delay_ms=1")
+    _, answer, cost, warning, *others = check(f"{LOSSY} link.delay_ms=1", "--verbose")
     assert answer == (
         "recommended: 8 rounds, so that at most 1 in 1,000 elections fails;"
         " use --set election.rounds=8"
@@ -53,7 +52,7 @@ def test_a_warning_in_json_keeps_its_own_fix():
 def test_sufficient_rounds_are_kept(rounds):
     answer = check(f"{LOSSY} election.rounds={rounds}")[1]
     assert answer.startswith(f"recommended: {rounds} rounds")
-    assert answer.endswith("; the current settings suffice")
+    assert answer.endswith("; the current election settings suffice")
 
 
 @pytest.mark.parametrize(
@@ -70,6 +69,13 @@ def test_sufficient_rounds_are_kept(rounds):
 def test_no_advice_removes_a_reserve(words, kept):
     loop = report(f"paper link.loss=0.001 election.rounds=12 {words}")["loop"]
     assert kept in loop["agreement"]["recommended"]["overrides"]
+
+
+def test_rounds_are_not_offered_as_the_remedy_of_an_instability():
+    short_foot = "board.ankle.foot={ahead_m=0.2,behind_m=0.01}"
+    lines = check(f"{LOSSY} board.knee.servo.kd_nm_s_rad=60 {short_foot}")
+    assert lines[1].endswith("; use --set election.rounds=6")
+    assert ONLY_ELECTIONS in lines
 
 
 def test_lossless_links_get_no_answer():
@@ -104,8 +110,8 @@ def test_the_pasted_options_reach_the_goal_without_a_new_warning(words):
 
 def test_the_recommendation_includes_the_remedy_of_an_overloaded_bus():
     words = f"{LOSSY} bus.kind=can"
-    _, answer, *_, note, _ = check(words)
-    assert note == RECOMMENDED_NOTE
+    _, answer, *_, advice = check(words)
+    assert advice == f"verified to be valid and stable: {answer.partition('; use ')[2]}"
     after = report(words, *shlex.split(answer.partition("; use ")[2]))
     assert after["bus"]["load"] < 1
     assert after["loop"]["agreement"]["under_loss"]["worst"]["rate"] <= 1e-3
@@ -119,7 +125,7 @@ def test_the_recommendation_includes_the_remedy_of_an_overloaded_bus():
     ],
 )
 def test_one_line_names_the_cause_if_no_rounds_help(words, cause):
-    _, answer, *others = check(words)
+    _, answer, *others = check(words, "--verbose")
     assert answer.startswith(NO_ROUNDS)
     assert cause in answer
     assert not any("for 1 in" in line for line in others)

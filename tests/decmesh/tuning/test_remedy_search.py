@@ -8,7 +8,7 @@ import pytest
 
 import decmesh
 from decmesh.scenario.load import load
-from decmesh.stability.advice_text import NOT_FOUND, advice_lines, event_notes
+from decmesh.stability.advice_text import NOT_FOUND, REFUTED, advice_lines, event_notes
 from decmesh.stability.bus import is_overloaded
 from decmesh.stability.late_links import late_ticks, waiting_overrides
 from decmesh.tuning import remedy_search
@@ -106,11 +106,15 @@ def test_the_verdict_covers_modules_and_traces(robot, is_stable, tmp_path, monke
 
 
 @pytest.mark.slow
-def test_advice_that_leaves_another_failure_is_only_expected():
+def test_advice_that_leaves_another_failure_is_withdrawn():
     result = checked(
         "paper", "board.knee.servo.kd_nm_s_rad=60", "board.ankle.foot={ahead_m=0.2, behind_m=0.01}"
     )
-    assert advice_lines(load("paper"), result)[-1].startswith("expected")
+    (line,) = advice_lines(load("paper"), result)
+    assert result.advice == ()
+    assert line.startswith(REFUTED)
+    assert "board.knee.servo.kd_nm_s_rad" in line
+    assert "sole" in line
 
 
 @pytest.mark.slow
