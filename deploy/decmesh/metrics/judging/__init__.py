@@ -16,7 +16,7 @@ and a gate from `gates` selects those that count. Nine questions need another si
 
 The first six are parts of the follow-up, which `RunAnalysis.follow_up_plan` decides on.
 `durations` has its lengths; slow robots may pass early. `custom_repeat` isolates custom code.
-A `bench_comparison` gets neither the follow-up nor the repeat of custom code.
+A `joint_bench_comparison` gets neither the follow-up nor the repeat of custom code.
 
 The code uses six terms for failed elections. `metrics/network` decides all but the last:
 

@@ -3,9 +3,9 @@
 The factors admit an integrator that is still settling, and an isolated board that sags.
 """
 
-from decmesh.generated_tests.bench.fixture import KNOCK_S, REBOOT_S, Fixture
-from decmesh.generated_tests.bench.motion_relations import ERROR, SWING, TRAVEL
-from decmesh.generated_tests.bench.script import Script
+from decmesh.generated_tests.joint_bench.fixture import KNOCK_S, REBOOT_S, Fixture
+from decmesh.generated_tests.joint_bench.motion_relations import ERROR, SWING, TRAVEL
+from decmesh.generated_tests.joint_bench.script import Script
 from decmesh.generated_tests.plan import OPTIONAL
 from decmesh.generated_tests.promises import TORQUE, TORQUE_STEP
 

@@ -3,8 +3,8 @@
 from collections import defaultdict
 from typing import Any
 
-from decmesh.generated_tests.bench.fixture import REBOOT_S, Fixture, wrapped
 from decmesh.generated_tests.control.steps import TIMES, rounded, whole_ticks_s
+from decmesh.generated_tests.joint_bench.fixture import REBOOT_S, Fixture, wrapped
 from decmesh.generated_tests.plan import Events, GeneratedFile, Limit, Settings
 from decmesh.generated_tests.promises import Window
 from decmesh.scenario.joint_terms import JointMeasure, Term, sum_text

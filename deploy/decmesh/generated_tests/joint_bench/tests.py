@@ -12,11 +12,11 @@ from collections.abc import Callable, Sequence
 
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
-from decmesh.generated_tests.bench import fault_relations, motion_relations
-from decmesh.generated_tests.bench.fixture import Fixture
-from decmesh.generated_tests.bench.script import Script
 from decmesh.generated_tests.control.calibration import judged_by_built_in
 from decmesh.generated_tests.control.robot import Robot, custom_joints
+from decmesh.generated_tests.joint_bench import fault_relations, motion_relations
+from decmesh.generated_tests.joint_bench.fixture import Fixture
+from decmesh.generated_tests.joint_bench.script import Script
 from decmesh.generated_tests.plan import GeneratedFile, Omission, Settings
 from decmesh.generated_tests.promises import kept_promises
 from decmesh.metrics.analysis import RunAnalysis

@@ -6,13 +6,13 @@ import tomllib
 import pytest
 
 import decmesh
-from decmesh.generated_tests.bench.fault_relations import lossy
-from decmesh.generated_tests.bench.fixture import Fixture
-from decmesh.generated_tests.bench.motion_relations import far, knocks, load, wind_up
-from decmesh.generated_tests.bench.script import Script
-from decmesh.generated_tests.bench.tests import SCRIPTS, bench_joints, checked_test
 from decmesh.generated_tests.control.robot import Robot
 from decmesh.generated_tests.folder import TestFolder
+from decmesh.generated_tests.joint_bench.fault_relations import lossy
+from decmesh.generated_tests.joint_bench.fixture import Fixture
+from decmesh.generated_tests.joint_bench.motion_relations import far, knocks, load, wind_up
+from decmesh.generated_tests.joint_bench.script import Script
+from decmesh.generated_tests.joint_bench.tests import SCRIPTS, bench_joints, checked_test
 from decmesh.generated_tests.promises import promises_of
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.uses import GENERATE

@@ -19,7 +19,7 @@ from decmesh.scenario.joint_terms import is_joint_measure, parse_joint_measure
 from decmesh.scenario.requirements import required_measures
 
 
-def is_bench_comparison(run: Trajectory, allow: Collection[str]) -> bool:
+def is_joint_bench_comparison(run: Trajectory, allow: Collection[str]) -> bool:
     """Return whether a run requires only mismatches, of a body that cannot fall later."""
     if not (run.ticks and all(kind in allow for kind in OF_BASELINE)):
         return False

@@ -8,9 +8,9 @@ a step.
 
 from math import ceil, inf
 
-from decmesh.generated_tests.bench.fixture import HALF_TURN_DEG, KNOCK_S, Fixture, wrapped
-from decmesh.generated_tests.bench.script import Script
 from decmesh.generated_tests.control.steps import rounded
+from decmesh.generated_tests.joint_bench.fixture import HALF_TURN_DEG, KNOCK_S, Fixture, wrapped
+from decmesh.generated_tests.joint_bench.script import Script
 from decmesh.generated_tests.promises import SPEED, TORQUE, TORQUE_STEP, WHOLE_RUN, promised
 from protocol.robot.hardware import GRAVITY_M_S2
 

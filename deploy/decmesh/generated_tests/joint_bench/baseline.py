@@ -12,12 +12,12 @@ own warnings are allowed. The stimuli only have to reach every branch:
 from collections.abc import Iterable, Iterator
 from math import copysign, degrees, inf, radians, sin
 
-from decmesh.generated_tests.bench.fault_relations import sensors_of
-from decmesh.generated_tests.bench.fixture import KNOCK_S, REBOOT_S, Fixture, wrapped
-from decmesh.generated_tests.bench.motion_relations import WRAP_TICKS
-from decmesh.generated_tests.bench.script import Script
 from decmesh.generated_tests.control.robot import NO_BASELINE
 from decmesh.generated_tests.control.steps import rounded
+from decmesh.generated_tests.joint_bench.fault_relations import sensors_of
+from decmesh.generated_tests.joint_bench.fixture import KNOCK_S, REBOOT_S, Fixture, wrapped
+from decmesh.generated_tests.joint_bench.motion_relations import WRAP_TICKS
+from decmesh.generated_tests.joint_bench.script import Script
 from decmesh.generated_tests.plan import BASE, OPTIONAL, GeneratedFile, Limit, Settings
 from decmesh.generated_tests.promises import promised
 from decmesh.metrics.judging.allow_lists import OF_BASELINE

@@ -44,17 +44,17 @@ HEAVY: Table = {
 """The keys of a board whose joint stays at 0, and whose encoder reads exactly that."""
 
 
-class Bench:
+class LockedRobot:
     """Turns schedules into the tests of one planar robot."""
 
-    def __init__(self, robot: WrittenScenario, scenario: Scenario) -> None:
-        self.robot, self.scenario, self.network = robot, scenario, Network.of(scenario)
+    def __init__(self, written: WrittenScenario, scenario: Scenario) -> None:
+        self.written, self.scenario, self.network = written, scenario, Network.of(scenario)
         self.period_ticks, self.rounds = scenario.election.period_ticks, scenario.election.rounds
         self.tick_ms = round(1e3 * scenario.run.tick_s, 9)
         self.base = GeneratedFile(
             f"{BASE}/election.toml",
             "The base of the election tests: the robot's network and rule on a locked body.",
-            [*cleared(scenario), *_base_settings(robot, scenario)],
+            [*cleared(scenario), *_base_settings(written, scenario)],
         )
         limits = upper_limits(scenario.requirements)
         self._overlap_ms, gap_ms = limits.get(LONGEST_OVERLAP), limits.get(LONGEST_GAP)
@@ -74,7 +74,7 @@ class Bench:
         """Free timers never meet again after a restart."""
 
     def with_period(self, period_ticks: int) -> Self:
-        """Return a bench whose schedules count epochs of another length."""
+        """Return a copy whose schedules count epochs of another length."""
         other = copy(self)
         other.period_ticks = period_ticks
         return other
@@ -169,7 +169,7 @@ class Bench:
             yield table
 
 
-def _base_settings(robot: WrittenScenario, scenario: Scenario) -> Iterator[Settings]:
+def _base_settings(written: WrittenScenario, scenario: Scenario) -> Iterator[Settings]:
     yield Settings(
         "Fail-operational mode would disable a board that is cut off, and so hide a second leader.",
         {"failsafe.mode": "basic"},
@@ -179,7 +179,7 @@ def _base_settings(robot: WrittenScenario, scenario: Scenario) -> Iterator[Setti
     keys = {f"board.*.{key}": value for key, value in locked.items()}
     if any(board.stops for board in scenario.boards):
         keys["board.*.stops"] = {"low_deg": -180, "high_deg": 180}
-    keys |= with_fixed_foot(robot, scenario)
+    keys |= with_fixed_foot(written, scenario)
     yield Settings("The joints are locked upright, so that the body decides no verdict.", keys)
     clock: Table = {"overrun_at_s": []}
     clock |= {} if scenario.election.has_own_timers else {"skew_ppm": 0}
