@@ -11,7 +11,8 @@ import decmesh
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.recorded_timeline import RecordedTimeline
 from decmesh.metrics.judging.first_mismatch import accepted_nm
-from decmesh.metrics.measures.mismatch import DIFFERENCE_SIGNAL, load_nm
+from decmesh.metrics.measures.mismatch import DIFFERENCE_SIGNAL
+from decmesh.metrics.posture.carried_load import carried_load
 from decmesh.recording.reading import read_recording
 from decmesh.scenario.load import load
 from decmesh.text.overview import Advice, labelled_grid
@@ -121,7 +122,7 @@ def test_the_load_is_the_weight_of_all_carried_segments_times_their_height() -> 
     paper = load("paper")
     _, thigh, trunk = (board.link for board in paper.boards)
     moment = thigh.mass_kg * thigh.com_m + trunk.mass_kg * (thigh.length_m + trunk.com_m)
-    assert load_nm(paper, 1) == pytest.approx(9.81 * moment)
+    assert carried_load(paper, 1).mgh_nm == pytest.approx(9.81 * moment)
 
 
 @pytest.mark.slow

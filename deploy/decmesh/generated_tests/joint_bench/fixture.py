@@ -7,20 +7,18 @@
    hides a lack of damping, which the tests on the free robot find.
 """
 
+from cmath import phase
 from collections.abc import Iterator
-from math import atan2, copysign, cos, degrees, hypot, inf, radians, remainder, sin, sqrt
-
-import numpy as np
+from math import copysign, degrees, inf, remainder, sqrt
 
 from decmesh.generated_tests.control.robot import Robot
 from decmesh.generated_tests.control.steps import rounded
 from decmesh.generated_tests.plan import BASE, GeneratedFile, Settings
 from decmesh.generated_tests.subject import with_fixed_foot
 from decmesh.metrics.judging.allow_lists import OF_BENCH
+from decmesh.metrics.posture.carried_load import carried_load
 from decmesh.scenario.chain.timing import written_out
 from decmesh.scenario.schema.units import Table
-from decmesh.tabular.columns import Floats
-from protocol.robot.hardware import GRAVITY_M_S2
 
 BEND_DEG, STEP_DEG_MAX, HALF_TURN_DEG = 6.0, 3.0, 180.0
 LEAN_DEG = {"body-sway": 4.0, "joint-angle": 15.0, "link-orientation": 20.0}
@@ -139,22 +137,8 @@ class Fixture:
                 yield "board.*.actuator.torque_step_nm", 0
 
     def _carried(self, joint: str) -> list[str]:
-        return [joint, *(name for each in self._above(joint) for name in self._carried(each))]
-
-    def _above(self, joint: str) -> list[str]:
-        return [each for each in self.robot.boards if self.robot.parent(each) == joint]
-
-    def _moments(self, joint: str, x_m: float = 0.0, z_m: float = 0.0) -> Floats:
-        """Return the two first moments and the inertia of the mass that a joint carries."""
-        link, angle_rad = self.robot.boards[joint].link, radians(self.pose_deg[joint])
-        s, c = sin(angle_rad), cos(angle_rad)
-        x = x_m + link.com_m * s + link.com_forward_m * c
-        z = z_m + link.com_m * c - link.com_forward_m * s
-        total: Floats = link.mass_kg * np.array([x, z, x * x + z * z])
-        total[2] += link.inertia_kg_m2
-        for each in self._above(joint):
-            total += self._moments(each, x_m + link.length_m * s, z_m + link.length_m * c)
-        return total
+        above = (each for each in self.robot.boards if self.robot.parent(each) == joint)
+        return [joint, *(name for each in above for name in self._carried(each))]
 
     def _balance_load(self) -> float:
         """Turn the load from its references to the vertical, and return its direction.
@@ -166,11 +150,11 @@ class Fixture:
         for name, board in self.robot.boards.items():
             below_deg = pose_deg[self.robot.parent(name)] * (board.controls == "joint-angle")
             pose_deg[name] = below_deg + degrees(board.reference_rad)
-        x, z, inertia_kg_m2 = map(float, self._moments(self.joint))
-        self.inertia_kg_m2 = inertia_kg_m2 + self.board.link.armature_kg_m2
-        self.mgh_nm = GRAVITY_M_S2 * hypot(x, z)
-        upright_deg = 0.0 if z > 0 else copysign(HALF_TURN_DEG, pose_deg[self.joint])
-        off_deg = remainder(degrees(atan2(x, z)) - upright_deg, 360)
+        load = carried_load(self.robot.scenario, self.robot.scenario.joints.index(self.joint))
+        self.inertia_kg_m2 = load.inertia_kg_m2 + self.board.link.armature_kg_m2
+        self.mgh_nm, is_above = load.mgh_nm, load.moment_kg_m.real > 0
+        upright_deg = 0.0 if is_above else copysign(HALF_TURN_DEG, pose_deg[self.joint])
+        off_deg = remainder(degrees(phase(load.moment_kg_m)) - upright_deg, 360)
         if upright_deg and self.board.controls != "body-sway":
             furthest_deg = max(abs(pose_deg[name] - off_deg) for name in self.carried)
             off_deg += copysign(max(furthest_deg + STEP_DEG_MAX - HALF_TURN_DEG, 0.0), upright_deg)

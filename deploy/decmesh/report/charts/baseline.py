@@ -9,7 +9,8 @@ from matplotlib.lines import Line2D
 from matplotlib.ticker import MaxNLocator
 
 from decmesh.metrics.judging.first_mismatch import first_mismatch, limited_joint
-from decmesh.metrics.measures.mismatch import LOAD_SHARE, MISMATCH, compared_torques, load_nm
+from decmesh.metrics.measures.mismatch import LOAD_SHARE, MISMATCH, compared_torques
+from decmesh.metrics.posture.carried_load import carried_load
 from decmesh.plots.drawing import INK, SEGMENT_COLOURS, time_limits_s
 from decmesh.plots.figures import WIDTH_IN
 from decmesh.plots.legends import add_legend
@@ -72,7 +73,7 @@ def baseline_chart(run: ReportedRun, joint: str) -> Figure:
 def marked_row(run: ReportedRun, joint: str) -> int | None:
     """Return the row in which the laws first part, by the joint's limits or else the default."""
     trajectory = run.recording.trajectory
-    default_nm = LOAD_SHARE * load_nm(trajectory.scenario, run.joints.index(joint))
+    default_nm = LOAD_SHARE * carried_load(trajectory.scenario, run.joints.index(joint)).mgh_nm
     limits = [each for each in run.limits if limited_joint(each) == joint]
     limits = limits or [Requirement(f"{joint}.{MISMATCH}", "<=", default_nm)]
     found = (first_mismatch(trajectory, each) for each in limits)
