@@ -24,11 +24,10 @@ from decmesh.metrics.judging.allow_lists import OF_BASELINE
 from decmesh.metrics.measures.mismatch import LOAD_SHARE, MISMATCH
 from decmesh.scenario.joint_terms import exact_number
 from decmesh.scenario.schema.units import Table
-from protocol.robot.hardware import GRAVITY_M_S2
 
 SPRING = 1.2
 """Times m g h."""
-RANGE_DEG, ANKLE_RANGE_DEG = 65.0, 20.0
+RANGE_DEG, ANKLE_RANGE_DEG, RIVAL_DEG = 65.0, 20.0, 90.0
 SINES_HZ = [0.37, 1.9, 7.3, 23.0]
 
 
@@ -141,13 +140,6 @@ def _pushes(t: Script) -> None:
             t.wait(wait_s)
 
 
-def _rival_leads(t: Script, length_s: float) -> None:
-    f = t.fixture
-    if rival := next((j for j in (f.parent, *f.robot.boards) if j not in (None, f.joint)), None):
-        t.do("reference", joint=rival, reference_deg=wrapped(f.angle_deg(rival) + 90))
-        t.do("reference", length_s, joint=rival, reference_deg=wrapped(f.angle_deg(rival)))
-
-
 def _shake(t: Script, length_s: float) -> None:
     stimulus = {"kind": "sines", "frequencies_hz": SINES_HZ, "length_s": length_s, "fade_s": 0.2}
     moment_nm = rounded(t.fixture.push_nm / 2)
@@ -163,7 +155,7 @@ def _elections(t: Script) -> None:
         t.wait(max(-early_s, 0.0) + 0.01)
         t.turn(turn_deg)
         t.now_s += early_s
-        _rival_leads(t, 2 * turn_s)
+        t.rival_leads(2 * turn_s, RIVAL_DEG)
         t.wait(2 * turn_s + 1.5)
 
 
@@ -191,27 +183,18 @@ def _faults(t: Script) -> None:
     if len(f.robot.boards) > 1:
         t.do("loss", loss=0.25, duration_s=1.5)
         t.wait(2)
-        links = [
-            f"{parent}-{name}"
-            for name in f.robot.boards
-            if (parent := f.robot.parent(name)) and f.joint in (name, parent)
-        ]
-        for link, duration_s in (
-            *((each, duration_s) for each in links for duration_s in (0.015, 0.3)),
-            (f.joint, 1.5),
-        ):
+        brief = ((link, duration_s) for link in f.cables() for duration_s in (0.015, 0.3))
+        for link, duration_s in (*brief, (f.joint, 1.5)):
             t.do("cut", link=link, duration_s=duration_s)
             t.wait(duration_s + 0.5)
-        t.do("unplug", joint=f.parent or f.carried[1], duration_s=REBOOT_S)
+        t.do("unplug", joint=f.neighbour, duration_s=REBOOT_S)
         t.wait(1)
 
 
 def _load(t: Script) -> None:
-    f, length_m = t.fixture, t.fixture.board.link.length_m
     t.explain("A load adds a fifth to the joint's m g h, and is removed.")
-    load = {"mass_kg": rounded(0.2 * f.mgh_nm / GRAVITY_M_S2 / length_m, 3), "point_m": length_m}
     for kind in ("load", "unload"):
-        t.do(kind, segment=f.segment, **load)
+        t.load(kind)
         t.wait(2)
 
 
@@ -263,7 +246,7 @@ def _restarts(t: Script) -> None:
         t.wait(0.3)
         t.restart()
         t.wait(1)
-    _rival_leads(t, 1.2 + f.boot_s)
+    t.rival_leads(1.2 + f.boot_s, RIVAL_DEG)
     t.wait(0.4)
     t.restart()
     t.wait(1.5)

@@ -160,10 +160,9 @@ def _link_faults(t: Script, first: float) -> None:
     t.explain("Frames are lost, and each cable of the board is cut briefly.")
     t.do("loss", loss=0.25, duration_s=2)
     _stays_calm(t, first, "while frames are lost", 2.5, is_free=True)
-    for name in f.robot.boards:
-        if (parent := f.robot.parent(name)) and f.joint in (name, parent):
-            t.do("cut", link=f"{parent}-{name}", duration_s=0.4)
-            _stays_calm(t, first, f"while {parent}-{name} is cut", 1.5, is_free=True)
+    for link in f.cables():
+        t.do("cut", link=link, duration_s=0.4)
+        _stays_calm(t, first, f"while {link} is cut", 1.5, is_free=True)
     t.explain("While the joint is jammed, its board is cut off, and then gets bad frames.")
     t.jam(4)
     t.do("cut", 0.1, link=f.joint, duration_s=1.1)
@@ -177,7 +176,6 @@ def _link_faults(t: Script, first: float) -> None:
         corrupt=0.2,
         duration_s=1.1,
     )
-    neighbour = f.parent or f.carried[1]
-    t.explain(f"{neighbour} restarts.")
-    t.do("unplug", 2.6, joint=neighbour, duration_s=REBOOT_S)
+    t.explain(f"{f.neighbour} restarts.")
+    t.do("unplug", 2.6, joint=f.neighbour, duration_s=REBOOT_S)
     t.wait(7)

@@ -43,6 +43,8 @@ class Fixture:
         self.parent, self.tick_s = robot.parent(joint), robot.scenario.run.tick_s
         self.segment = robot.scenario.link_names[robot.scenario.joints.index(joint)]
         self.carried = self._carried(joint)
+        self.neighbour = self.parent or next(iter(self.carried[1:]), None)
+        """The joint below, or else one above; None on a robot with one board."""
         self.boot_s = REBOOT_S + self.board.clock.start_up_ticks * self.tick_s
         self.pose_deg: dict[str | None, float] = {None: 0.0}
         """The orientation of each segment."""
@@ -71,6 +73,11 @@ class Fixture:
     def angle_deg(self, joint: str) -> float:
         """Return the angle of a joint in the posture."""
         return self.pose_deg[joint] - self.pose_deg[self.robot.parent(joint)]
+
+    def cables(self) -> list[str]:
+        """Return the links to the boards below and above."""
+        pairs = ((self.robot.parent(name), name) for name in self.robot.boards)
+        return [f"{low}-{high}" for low, high in pairs if low and self.joint in (low, high)]
 
     def directions(self, size_deg: float) -> list[int]:
         """Return the signs with which a reference can be that far from the posture."""

@@ -9,10 +9,9 @@ a step.
 from math import ceil, inf
 
 from decmesh.generated_tests.control.steps import rounded
-from decmesh.generated_tests.joint_bench.fixture import HALF_TURN_DEG, KNOCK_S, Fixture, wrapped
+from decmesh.generated_tests.joint_bench.fixture import HALF_TURN_DEG, KNOCK_S, Fixture
 from decmesh.generated_tests.joint_bench.script import Script
 from decmesh.generated_tests.promises import SPEED, TORQUE, TORQUE_STEP, WHOLE_RUN, promised
-from protocol.robot.hardware import GRAVITY_M_S2
 
 ERROR, TRAVEL, SWING, MEAN = "error_deg", "travel_deg", "torque_swing_nm", "mean_torque_nm"
 FOLLOWED_SHARE = 0.3
@@ -138,20 +137,12 @@ def _step_and_return(t: Script) -> float:
 
 def elections(f: Fixture) -> Script | None:
     """A locked rival leads while it has a distant reference. A PD law sags at each hand-over."""
-    rival = next(
-        (name for name in (f.parent, *f.robot.boards) if name not in (None, f.joint)), None
-    )
-    if rival is None or not f.robot.has_elections:
+    if (rival := f.neighbour) is None or not f.robot.has_elections:
         return None
     t = _script(f, "elections", f"It gets references and a push while {rival} takes the lead.")
     del t.keys["election.enabled"]
     period_s = f.robot.scenario.election.period_ticks * f.tick_s
-    turn_s, home_deg = period_s * ceil(0.4 / period_s), f.angle_deg(rival)
-
-    def rival_leads(length_s: float) -> None:
-        t.do("reference", joint=rival, reference_deg=wrapped(home_deg + JAMMED_ERROR_DEG))
-        t.do("reference", length_s, joint=rival, reference_deg=wrapped(home_deg))
-
+    turn_s = period_s * ceil(0.4 / period_s)
     rest = t.of(ERROR, t.wait(1.5), 1.5)
     t.explain("An ordinary step, and its return.")
     t.turn(f.step_deg)
@@ -159,7 +150,7 @@ def elections(f: Fixture) -> Script | None:
     t.turn(0.0)
     t.wait(4)
     t.explain(f"While {rival} leads, the board restarts, and gets the same step.")
-    rival_leads(2 * turn_s + 3.5 + f.boot_s)
+    t.rival_leads(2 * turn_s + 3.5 + f.boot_s, JAMMED_ERROR_DEG)
     t.wait(turn_s)
     t.restart()
     t.wait(turn_s + 1)
@@ -177,7 +168,7 @@ def elections(f: Fixture) -> Script | None:
     t.push(sign * f.push_nm, 8 + 12 * turn_s)
     pushed, start = t.wait(8), t.now_s
     for _ in range(6):
-        rival_leads(turn_s)
+        t.rival_leads(turn_s, JAMMED_ERROR_DEG)
         t.wait(2 * turn_s)
     t.require(
         "Hand-overs do not enlarge the steady error",
@@ -274,13 +265,12 @@ def peak(f: Fixture) -> Script | None:
 def load(f: Fixture) -> Script:
     """A correct law may be made for one mass, so stops catch the joint."""
     t = _script(f, "load", "It leans, gets a further load, and restarts.", f.lean_deg)
-    angle_deg, length_m = f.angle_deg(f.joint) + f.lean_deg, f.board.link.length_m
+    angle_deg = f.angle_deg(f.joint) + f.lean_deg
     stops = {"low_deg": round(angle_deg - CATCH_DEG), "high_deg": round(angle_deg + CATCH_DEG)}
     t.keys[f"board.{f.joint}.stops"] = stops
     before = t.of(ERROR, t.wait(2), 2)
     t.explain("The load adds a fifth to the joint's m g h.")
-    mass_kg = rounded(0.2 * f.mgh_nm / GRAVITY_M_S2 / length_m, 3)
-    t.do("load", segment=f.segment, mass_kg=mass_kg, point_m=length_m)
+    t.load()
     loaded = t.of(ERROR, t.wait(4) + 3, 1)
     t.restart()
     meaning = "A restart does not improve the response to a load"

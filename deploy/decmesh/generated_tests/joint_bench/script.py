@@ -9,6 +9,7 @@ from decmesh.generated_tests.plan import Events, GeneratedFile, Limit, Settings
 from decmesh.generated_tests.promises import Window
 from decmesh.scenario.joint_terms import JointMeasure, Term, sum_text
 from decmesh.scenario.schema.units import Table
+from protocol.robot.hardware import GRAVITY_M_S2
 
 Addend = float | str | tuple[float, str]
 """A number, a measure, or a measure with its factor."""
@@ -66,6 +67,19 @@ class Script:
         self.do(
             "push", segment=self.fixture.segment, force_n=force_n, duration_s=duration_s, **keys
         )
+
+    def load(self, kind: str = "load") -> None:
+        """Add a fifth of the joint's m g h at the end of its segment, or `unload` that."""
+        f, length_m = self.fixture, self.fixture.board.link.length_m
+        mass_kg = rounded(0.2 * f.mgh_nm / GRAVITY_M_S2 / length_m, 3)
+        self.do(kind, segment=f.segment, mass_kg=mass_kg, point_m=length_m)
+
+    def rival_leads(self, length_s: float, error_deg: float) -> None:
+        """Give the locked neighbour, if there is one, a distant reference for a while."""
+        if rival := self.fixture.neighbour:
+            home_deg = self.fixture.angle_deg(rival)
+            self.do("reference", joint=rival, reference_deg=wrapped(home_deg + error_deg))
+            self.do("reference", length_s, joint=rival, reference_deg=wrapped(home_deg))
 
     def jam(self, duration_s: float) -> None:
         """Lock the joint too."""
