@@ -2,12 +2,14 @@
 
 import json
 import tomllib
+from itertools import pairwise
 
 import pytest
 
 import decmesh
 from decmesh.generated_tests.control.robot import Robot
 from decmesh.generated_tests.folder import TestFolder
+from decmesh.generated_tests.joint_bench.baseline import baseline_tests
 from decmesh.generated_tests.joint_bench.fault_relations import lossy
 from decmesh.generated_tests.joint_bench.fixture import Fixture
 from decmesh.generated_tests.joint_bench.motion_relations import far, knocks, load, wind_up
@@ -138,6 +140,21 @@ def test_a_locked_law_runs_unless_its_own_bench_covers_it(tmp_path, script, benc
     test = checked_test(Fixture(robot, "hip"), SCRIPTS.index(script), benched)
     boards = test.resolve(robot.written).boards
     assert [board.joint for board in boards if board.controller] == expected
+
+
+@pytest.mark.parametrize("joint", ["ankle", "knee", "hip"])
+def test_each_kind_of_fault_follows_a_calm_second_once(tmp_path, joint):
+    """The second begins with a restart, because a board remembers a failed sensor for longer."""
+    bench = next(baseline_tests(Fixture(robot_of(tmp_path, PD), joint)))
+    events = (table for group in bench.events for table in group.tables)
+    faults = [each for each in events if each["do"] in ("sensor", "loss", "cut", "unplug")]
+    after_calm = {
+        fault.get("fault", fault["do"])
+        for before, fault in pairwise(faults)
+        if (before["do"], before.get("joint")) == ("unplug", joint)
+        and fault["at_s"] - before["at_s"] - before["duration_s"] > 1
+    }
+    assert after_calm == {fault.get("fault", fault["do"]) for fault in faults}
 
 
 def test_each_kind_of_code_and_each_promise_gets_a_bench(tmp_path):

@@ -1,6 +1,7 @@
-"""C ports of Python laws, written without sight of the tests that compare them.
+"""C ports of Python laws, and the tests that compare them.
 
-`ports` has six correct pairs, and 20 mistakes as edits of the C files. All are model-labelled.
+`ports` has seven correct pairs, and 21 mistakes as edits of the C files. All are model-labelled.
+Only `fault-mode` and its mistake were written with sight of the tests.
 """
 
 import shutil
@@ -9,6 +10,12 @@ from pathlib import Path
 
 import pytest
 
+from decmesh.generated_tests.control.robot import Robot
+from decmesh.generated_tests.folder import TestFolder
+from decmesh.generated_tests.joint_bench.baseline import baseline_tests
+from decmesh.generated_tests.joint_bench.fixture import Fixture
+from decmesh.scenario.prepare import prepare
+from decmesh.scenario.uses import GENERATE
 from protocol.process.exit_codes import ExitCode
 from tests.decmesh.generated_tests.projects import generate, run_tests
 from tests.module_agent.step.projects import needs_compiler
@@ -21,7 +28,9 @@ extends = "paper"
 controller = "{file}:torque_nm"
 baseline = "{model}"
 """
-ESCAPES = {"product-overflows", "state-as-boolean"}
+KNEE = ROBOT.replace("[board.hip]", 'failsafe.mode = "fail-operational"\n[board.knee]')
+ESCAPES = {"product-overflows"}
+NEED_MODULE = {"count-not-reset", "state-as-boolean"}
 NEED_BENCH = {
     "dwell-not-reset",
     "heat-from-demand",
@@ -41,11 +50,11 @@ def entries(kind):
 PAIRS, BUGS = entries("pair"), entries("bug")
 
 
-def install(folder, port):
+def install(folder, port, robot=ROBOT):
     text = (PORTS / port["file"]).read_text("utf-8")
     edited = text.replace(port["old"], port["new"]) if "old" in port else text
     (folder / port["file"]).write_text(edited, "utf-8")
-    (folder / "robot.toml").write_text(ROBOT.format_map(port), "utf-8")
+    (folder / "robot.toml").write_text(robot.format_map(port), "utf-8")
 
 
 @pytest.fixture(scope="module")
@@ -59,7 +68,7 @@ def folder(tmp_path_factory):
 
 def test_each_edit_applies_in_one_place():
     counts = [(PORTS / bug["file"]).read_text("utf-8").count(bug["old"]) for bug in BUGS.values()]
-    assert counts == [1] * 20
+    assert counts == [1] * 21
 
 
 @pytest.mark.slow
@@ -67,7 +76,8 @@ def test_each_edit_applies_in_one_place():
 @pytest.mark.parametrize("name", PAIRS)
 def test_a_correct_port_passes(folder, name):
     install(folder, PAIRS[name])
-    result = run_tests(folder, "tests/baseline-hip-free.toml", "tests/baseline-hip-bench.toml")
+    tests = (f"tests/baseline-hip-{test}.toml" for test in ("free", "bench", "module"))
+    result = run_tests(folder, *tests)
     assert result.returncode == ExitCode.OK, result.stdout
 
 
@@ -76,7 +86,22 @@ def test_a_correct_port_passes(folder, name):
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ESCAPES])
 def test_a_porting_mistake_gives_a_mismatch(folder, name):
     install(folder, BUGS[name])
-    test = "bench" if name in NEED_BENCH else "free"
+    test = "bench" if name in NEED_BENCH else "module" if name in NEED_MODULE else "free"
     result = run_tests(folder, f"tests/baseline-hip-{test}.toml")
     assert result.returncode == ExitCode.VIOLATED, result.stdout
     assert "hip.mismatch_nm <= 0.074 is violated" in result.stdout
+
+
+@pytest.mark.slow
+@needs_compiler
+def test_a_loss_on_the_bench_meets_a_law_in_its_normal_mode(tmp_path):
+    """A fail-operational board reconstructs a sensor long after its fault, which hid this bug."""
+    folder = shutil.copytree(PORTS, tmp_path / "project")
+    install(folder, BUGS["count-not-reset"], KNEE)
+    prepared = prepare(str(folder / "robot.toml"), (), GENERATE)
+    bench = next(baseline_tests(Fixture(Robot(prepared.written, prepared.scenario), "knee")))
+    tests = TestFolder(folder / "tests", prepared.written.path, prepared.scenario)
+    tests.write([bench.base, bench])
+    result = run_tests(folder, "tests/baseline-knee-bench.toml")
+    assert result.returncode == ExitCode.VIOLATED, result.stdout
+    assert "knee.mismatch_nm <= 0.25 is violated" in result.stdout

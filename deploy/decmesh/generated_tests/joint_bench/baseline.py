@@ -7,6 +7,8 @@ own warnings are allowed. The stimuli only have to reach every branch:
 2. The sensors keep their noise, and the torque limit and the tick stay, because a correct port may
    have both built in. An optional test changes them.
 3. A spring holds the joint, so that it falls with no law, and a moment takes it through its range.
+4. A fault that follows another meets a law in its fault mode, and a board distrusts a sensor for
+   longer after each failure. So each kind also occurs once after a restart and a calm second.
 """
 
 from collections.abc import Iterable, Iterator
@@ -29,6 +31,9 @@ SPRING = 1.2
 """Times m g h."""
 RANGE_DEG, ANKLE_RANGE_DEG, RIVAL_DEG = 65.0, 20.0, 90.0
 SINES_HZ = [0.37, 1.9, 7.3, 23.0]
+CALM_S = 1.1
+"""A second, and the time in which a restarted board gets its first samples."""
+SOCKET = "test_module"
 
 
 def baseline_tests(f: Fixture) -> Iterator[GeneratedFile]:
@@ -36,8 +41,14 @@ def baseline_tests(f: Fixture) -> Iterator[GeneratedFile]:
     t = _on_bench(f, "It gets moves, pushes, elections, faults, a load, a jam and restarts.")
     for part in (_moves, _pushes, _elections, _faults, _load, _range, _late, _jam, _restarts):
         part(t)
+    _single_sensor_faults(t)
+    if f.neighbour:
+        _single_link_faults(t)
+        _after_calm(t, "unplug", REBOOT_S, joint=f.neighbour)
     yield _file(t, f"baseline-{f.joint}-bench.toml")
     yield _free(f)
+    if f.carried == [f.joint]:
+        yield _with_module(f)
     t = _on_bench(f, "It has another tick and a low torque limit. A port may have both built in.")
     t.tick_s = f.tick_s / 2
     t.keys["run.tick_ms"] = round(1e3 * t.tick_s, 9)
@@ -112,6 +123,19 @@ def _free(f: Fixture) -> GeneratedFile:
         limits=[_limit(f)],
         base=_base(f, (), "baseline"),
     )
+
+
+def _with_module(f: Fixture) -> GeneratedFile:
+    """A top joint needs no frames for its samples, so only a module can make them incomplete."""
+    t, link = _on_bench(f, "It carries a light module, whose frames are lost."), f.board.link
+    t.keys |= {"election.enabled": False, "socket": [{"name": SOCKET, "segment": f.segment}]}
+    light = {"mass_kg": rounded(link.mass_kg / 100), "length_m": link.length_m, "com_m": link.com_m}
+    module = {"controls": "joint-angle", "lumped_delay_ms": 0, "link": {"name": SOCKET, **light}}
+    t.do("plug", joint=SOCKET, module=module)
+    t.wait(0.1)
+    t.do("motor", joint=SOCKET, fault="jammed")
+    _single_link_faults(t)
+    return _file(t, f"baseline-{f.joint}-module.toml")
 
 
 def _moves(t: Script) -> None:
@@ -253,3 +277,25 @@ def _restarts(t: Script) -> None:
     t.do("sensor", joint=f.joint, fault="off", duration_s=0.2 + f.boot_s)
     t.restart()
     t.wait(1.5)
+
+
+def _single_sensor_faults(t: Script) -> None:
+    t.explain("Each kind of sensor fault follows a restart and a calm second.")
+    for fault in ("off", "garbage", "offset", "stuck", "intermittent"):
+        _after_calm(t, "sensor", 0.1, joint=t.joint, sensor="encoder", fault=fault)
+    _after_calm(t, "sensor", 0.1, joint=t.joint, sensor="all", fault="off")
+
+
+def _single_link_faults(t: Script) -> None:
+    t.explain("Each kind of link fault follows a restart and a calm second.")
+    _after_calm(t, "loss", 1, loss=0.25)
+    _after_calm(t, "cut", 0.3, link=t.joint)
+
+
+def _after_calm(t: Script, kind: str, duration_s: float, **keys: object) -> None:
+    """Apply rule 4. A push moves the joint, because the modes of a law may agree at rest."""
+    t.restart()
+    t.wait(CALM_S)
+    t.push(3 * t.fixture.side * t.fixture.push_nm, duration_s + 0.35)
+    t.do(kind, duration_s=duration_s, **keys)
+    t.wait(duration_s + 0.35)

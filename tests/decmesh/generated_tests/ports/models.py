@@ -1,6 +1,6 @@
-"""Six control laws for the hip of `paper`. Each has a C port, which pairs.toml names.
+"""Seven control laws for the hip of `paper`. Each has a C port, which pairs.toml names.
 
-Model-written and model-labelled, without sight of the generated tests.
+Model-written and model-labelled, without sight of the generated tests, except for `FaultMode`.
 """
 
 import math
@@ -204,3 +204,25 @@ class Scheduled:
         index, part = divmod(joint * self.COGGING_PER_RAD, 1.0)
         low, high = (self.COGGING_NM[(int(index) + i) % 8] for i in (0, 1))
         return low + part * (high - low)
+
+
+class FaultMode:
+    """PD with more damping after many incomplete samples in a row. It suits any joint."""
+
+    ENTER_TICKS, LEAVE_TICKS = 50, 200
+
+    def __init__(self, _config):
+        self.bad_ticks = self.good_ticks = 0
+        self.is_degraded = False
+
+    def torque_nm(self, seen):
+        is_complete, gains = seen.state == State.RUNNING, seen.gains
+        self.bad_ticks = 0 if is_complete else self.bad_ticks + 1
+        self.good_ticks = self.good_ticks + 1 if is_complete else 0
+        if self.bad_ticks >= self.ENTER_TICKS:
+            self.is_degraded = True
+        elif self.good_ticks >= self.LEAVE_TICKS:
+            self.is_degraded = False
+        kd = gains.kd_nm_s_rad * (1.5 if self.is_degraded else 1.0)
+        feedback = gains.kp_nm_rad * seen.error_rad + kd * seen.rate_rad_s
+        return -(gains.gravity_nm_rad * seen.body.supported.sway_rad() + feedback)
