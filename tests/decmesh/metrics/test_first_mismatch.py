@@ -91,6 +91,17 @@ def test_the_printed_line_accepts_the_run(scenario: Path, requirement: str, firs
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("offset_nm", "is_offered"), [(2.4, True), (2.6, False), (40.0, False)])
+def test_no_limit_above_a_tenth_of_the_load_is_offered(scenario, offset_nm, is_offered):
+    """The load is 73.6 N m, and the round limit after 5 N m is 10."""
+    laws = LAWS.replace("offset = 1.5", f"offset = {offset_nm}")
+    scenario.with_name("ported_laws.py").write_text(laws)
+    message = message_of(scenario, LIMIT)
+    assert "the first signal to differ" in message
+    assert ("require = " in message) == is_offered
+
+
+@pytest.mark.slow
 @pytest.mark.processes
 def test_all_outputs_show_the_same_mismatch(scenario: Path) -> None:
     message, folder = message_of(scenario, LIMIT), scenario.parent
