@@ -87,8 +87,10 @@ def _laws(_in_empty_folder: None) -> None:
 
 
 def listed_states(*modes: str) -> set[str]:
-    rows = re.findall(r"^\| `(\w+)` \|.*\| ([\w-]+) \|$", section(PAGE, "States"), re.MULTILINE)
-    return {name for name, mode in rows if mode in modes}
+    rows = re.findall(
+        r"^\| `State.(\w+)` \|.*\| ([\w-]+) \|$", section(PAGE, "States"), re.MULTILINE
+    )
+    return {name.lower() for name, mode in rows if mode in modes}
 
 
 @pytest.mark.parametrize("mode", ["basic", "fail-operational"])
