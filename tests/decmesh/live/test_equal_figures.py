@@ -52,7 +52,7 @@ def test_all_outputs_count_the_failed_elections(browser, tmp_path):
 
     decmesh("report", folder)
     report = " ".join(re.sub("<[^>]*>", " ", (folder / "report.html").read_text()).split())
-    assert f" {median} median; some never agreed {covered} agreed" in report
+    assert f" {median} median {failed} of {EPOCHS} never agreed" in report
     assert f"Failed elections {failed} of {EPOCHS}" in report
     assert f"all boards {EPOCHS} {median} never never never {failed}" in report
     assert f"p50 {median}; p99, max: never; {covered}" in report

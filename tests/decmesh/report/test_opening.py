@@ -48,8 +48,8 @@ def test_the_colour_shows_the_status(scenario, changes, severity):
 @pytest.mark.parametrize(
     ("scenario", "value", "detail"),
     [
-        (("tour",), "2 ms", "median; some never agreed\n35 of 40 elections agreed"),
-        (("lossy", "run.duration_s=2", "link.0.loss=0.4"), NONE, "half or more never agreed\n"),
+        (("tour",), "2 ms", "median\n5 of 40 never agreed"),
+        (("lossy", "run.duration_s=2", "link.0.loss=0.4"), NONE, "no median\n"),
     ],
 )
 def test_an_infinite_latency_is_described_in_words(scenario, value, detail):

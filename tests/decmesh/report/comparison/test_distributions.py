@@ -59,7 +59,18 @@ def test_epochs_that_began_in_agreement_are_counted_and_not_drawn():
     assert rows["others: latency"][0] == "p50 2, max 2 ms (in 1 of 3)"
     (opening,) = composed(sticky)[0].openings
     assert "2 of 5 (40 %)" in opening.notes[0]
-    assert [headline.value for headline in opening.headlines[:2]] == ["2", "2 ms"]
+    assert {each.detail for each in opening.headlines[:2]} == {"no median\n2 of 3 never agreed"}
+
+
+@pytest.mark.parametrize(
+    ("events", "detail"),
+    [((), "median and max\n9 elections"), ((CUT,), "median\n2 of 9 never agreed")],
+)
+def test_the_headline_of_contested_epochs_counts_those_that_never_agreed(events, detail):
+    sticky = recording(agreeing_until(100, run("paper", "run.duration_s=1", *events)))
+    rounds, latency = composed(sticky)[0].openings[0].headlines[:2]
+    assert (rounds.value, latency.value) == ("2", "2 ms")
+    assert rounds.detail == latency.detail == detail
 
 
 def test_agreement_from_the_start_does_not_hide_a_failure():
