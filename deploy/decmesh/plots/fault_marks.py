@@ -1,6 +1,7 @@
 """Faults and disturbances on a time plot: shaded intervals, with labels above the data."""
 
 from collections.abc import Sequence
+from operator import itemgetter
 
 import numpy as np
 from matplotlib.axes import Axes
@@ -13,7 +14,7 @@ from decmesh.recording.trajectory import Trajectory, spans
 LABELS_MAX = 5
 LABEL_SIZE = 6.0
 ROW_IN, GAP_IN = 0.1, 0.03
-COLOUR, SHADE = "#882255", "#f6e8ef"
+COLOUR, SHADE, OUTAGE_SHADE = "#882255", "#f6e8ef", "#cccccc"
 
 
 def label_rows(faults: Sequence[Fault]) -> int:
@@ -29,16 +30,23 @@ def mark_faults(axes: Axes, run: Trajectory, faults: Sequence[Fault], rows: int)
     row_share = ROW_IN / height_in
     low, high = axes.get_ylim()
     axes.set_ylim(low, low + (high - low) / max(1.0 - rows * row_share, 0.25))
-    if shaded := _shaded_s(run, faults):
-        full_height = axes.get_xaxis_transform()
-        axes.broken_barh(shaded, (0, 1), transform=full_height, color=SHADE, lw=0, zorder=-1)
-    labelled = faults if len(faults) <= LABELS_MAX else faults[: LABELS_MAX - 1]
-    labels = [(fault.first_tick, fault.name) for fault in labelled]
-    if others := faults[len(labelled) :]:
-        labels.append((others[0].first_tick, f"{len(others):,} more"))
-    for row, (tick, text) in enumerate(labels):
+    full_height = axes.get_xaxis_transform()
+    for shade, stops_frames in ((SHADE, False), (OUTAGE_SHADE, True)):
+        if shaded := _shaded_s(run, [each for each in faults if each.stops_frames == stops_frames]):
+            axes.broken_barh(shaded, (0, 1), transform=full_height, color=shade, lw=0, zorder=-1)
+    for row, (tick, text) in enumerate(_labels(run, faults)):
         time_s = max(tick, run.start_tick) * run.tick_s
         _label(axes, time_s, 1.0 - row * row_share, text, plot_in)
+
+
+def _labels(run: Trajectory, faults: Sequence[Fault]) -> list[tuple[int, str]]:
+    """Return tick and text of the labels in the order of time. Many faults keep the longest."""
+    ranked = sorted(faults, key=lambda f: (f.is_mild, max(f.first_tick, run.start_tick) - f.end_tick))
+    labelled = faults if len(faults) <= LABELS_MAX else ranked[: LABELS_MAX - 1]
+    labels = [(fault.first_tick, fault.name) for fault in labelled]
+    if others := ranked[len(labelled) :]:
+        labels.append((min(fault.first_tick for fault in others), f"{len(others):,} more"))
+    return sorted(labels, key=itemgetter(0))
 
 
 def _shaded_s(run: Trajectory, faults: Sequence[Fault]) -> list[tuple[float, float]]:

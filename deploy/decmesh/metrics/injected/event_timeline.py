@@ -49,7 +49,6 @@ class SpanKind(StrEnum):
 
 
 SPAN_KINDS = {
-    FaultKind.CUT: SpanKind.CUT,
     FaultKind.PUSH: SpanKind.PUSH,
     FaultKind.SUPPORT: SpanKind.SUPPORT,
     FaultKind.CHANGE: SpanKind.MOMENT,
@@ -111,7 +110,7 @@ def timeline(trajectory: Trajectory) -> list[Span]:
 
 
 def _span(fault: Fault) -> Span:
-    kind = SPAN_KINDS.get(fault.kind, SpanKind.FAULTS)
+    kind = SpanKind.CUT if fault.stops_frames else SPAN_KINDS.get(fault.kind, SpanKind.FAULTS)
     return Span(fault.target_text, fault.first_tick, fault.end_tick, kind, fault.effect_text)
 
 
