@@ -1,10 +1,11 @@
-"""The limits of requirements, as labelled lines in the plot of their measure or signal."""
+"""The limits of requirements, as lines in the plot of their measure or signal."""
 
 from collections.abc import Iterable
 from typing import Any
 
 from matplotlib.axes import Axes
 
+from decmesh.plots.text_size import width_in, wrapped
 from decmesh.scenario.requirements import Requirement
 
 LIMIT_COLOUR = "#b2182b"
@@ -17,6 +18,8 @@ LINE: dict[str, Any] = {
 REACH = 10.0
 """An axis grows by at most this multiple of its magnitude, so that a limit flattens no curve."""
 MARGIN = 0.06
+LABEL_SIZE, TITLE_SIZE = 6.0, 7.5
+"""Font sizes in points. A label shares its line with the title of the plot."""
 Range = tuple[float, float]
 
 
@@ -38,35 +41,27 @@ def draw_limits(
     vertical: bool = False,
     ends: Range | None = None,
 ) -> None:
-    """Draw a line at each limit. The axis must have its final range.
+    """Draw a line at each limit, and name it above the plot, where the text covers no data.
 
-    A limit beyond `ends`, by default those of the axis, is only named there.
+    The axis must have its final range. A limit beyond `ends`, by default the axis, is only named.
     """
     low, high = ends or (axes.get_xlim() if vertical else axes.get_ylim())
-    texts: dict[float, list[str]] = {}
+    texts = []
     for requirement in dict.fromkeys(requirements):
-        limit = requirement.limit
-        place = min(max(limit, low), high)
-        if place == limit:
-            (axes.axvline if vertical else axes.axhline)(limit, **LINE)
-        texts.setdefault(place, []).append(
-            str(requirement) + ("" if place == limit else " (off scale)")
-        )
-    for order, place in enumerate(sorted(texts)):
-        # Labels face the middle, and alternate between the two ends so that close ones stay apart.
-        is_high, is_far = place > (low + high) / 2, order % 2 == 0
-        is_right, is_top = (is_high, is_far) if vertical else (is_far, is_high)
+        if is_on_scale := low <= requirement.limit <= high:
+            (axes.axvline if vertical else axes.axhline)(requirement.limit, **LINE)
+        texts.append(str(requirement) + " (off scale)" * (not is_on_scale))
+    if texts:
+        title_in = width_in(axes.get_title("left"), TITLE_SIZE, bold=True)
+        label = wrapped(", ".join(texts), LABEL_SIZE, axes.bbox.width / axes.figure.dpi - title_in)
         axes.annotate(
-            ", ".join(texts[place]),
-            (place, float(is_far)) if vertical else (float(is_far), place),
-            (-2.0 if is_right else 2.0, -2.0 if is_top else 2.0),
-            xycoords=axes.get_xaxis_transform() if vertical else axes.get_yaxis_transform(),
-            textcoords="offset points",
-            ha="right" if is_right else "left",
-            va="top" if is_top else "bottom",
-            rotation=90.0 * vertical,
+            label,
+            (1.0, 1.0),
+            (0.0, 2.0),
+            "axes fraction",
+            "offset points",
+            ha="right",
+            va="bottom",
             color=LIMIT_COLOUR,
-            size=6.0,
-            in_layout=False,
-            bbox={"facecolor": "white", "alpha": 0.7, "linewidth": 0.0, "pad": 0.5},
+            size=LABEL_SIZE,
         )
