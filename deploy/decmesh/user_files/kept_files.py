@@ -47,17 +47,29 @@ def make_room(path: Path, unfinished: Path | None = None) -> None:
     """Prepare the replacement of a file, within `keeping_files`. Raises OSError."""
     if (keeping := _KEEPING.get()) is None or not path.absolute().is_relative_to(keeping.folder):
         return
-    name, manifest = bytes(path.absolute().relative_to(keeping.folder)), keeping.folder / MANIFEST
-    lines = manifest.read_bytes().splitlines() if manifest.exists() else []
-    known = {
-        digest for digest, _, each in (line.partition(b"  ") for line in lines) if each == name
-    }
+    name, known = _listed(keeping.folder, path)
     if unfinished is not None and (new := _digest(unfinished)) not in known:
-        with manifest.open("ab") as file:
+        with (keeping.folder / MANIFEST).open("ab") as file:
             file.write(b"%b  %b\n" % (new, name))
         known.add(new)
     if path.is_file() and known.isdisjoint(_digests(path)):
         keeping.log(set_aside(path))
+
+
+def delete_if_own(path: Path) -> None:
+    """Delete a file only if decmesh wrote it, within `keeping_files`. Raises OSError."""
+    if (keeping := _KEEPING.get()) is not None and path.is_file() and not path.is_symlink():
+        _, known = _listed(keeping.folder, path)
+        if known and not known.isdisjoint(_digests(path)):
+            path.unlink()
+
+
+def _listed(folder: Path, path: Path) -> tuple[bytes, set[bytes]]:
+    """Return the name of a file in the folder's manifest, and the hashes that it has there."""
+    name, manifest = bytes(path.absolute().relative_to(folder)), folder / MANIFEST
+    lines = manifest.read_bytes().splitlines() if manifest.exists() else []
+    entries = (line.partition(b"  ") for line in lines)
+    return name, {digest for digest, _, each in entries if each == name}
 
 
 def set_aside(path: Path) -> str:
