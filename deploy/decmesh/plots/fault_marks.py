@@ -1,7 +1,6 @@
 """Faults and disturbances on a time plot: shaded intervals, with labels above the data."""
 
 from collections.abc import Sequence
-from operator import itemgetter
 
 import numpy as np
 from matplotlib.axes import Axes
@@ -40,13 +39,14 @@ def mark_faults(axes: Axes, run: Trajectory, faults: Sequence[Fault], rows: int)
 
 
 def _labels(run: Trajectory, faults: Sequence[Fault]) -> list[tuple[int, str]]:
-    """Return tick and text of the labels in the order of time. Many faults keep the longest."""
-    ranked = sorted(faults, key=lambda f: (f.is_mild, max(f.first_tick, run.start_tick) - f.end_tick))
-    labelled = faults if len(faults) <= LABELS_MAX else ranked[: LABELS_MAX - 1]
-    labels = [(fault.first_tick, fault.name) for fault in labelled]
-    if others := ranked[len(labelled) :]:
+    """Return the tick and text of each label. Of many faults, only the longest are named."""
+    start = run.start_tick
+    ranked = sorted(faults, key=lambda f: (f.is_mild, max(f.first_tick, start) - f.end_tick))
+    count = len(faults) if len(faults) <= LABELS_MAX else LABELS_MAX - 1
+    labels = sorted((fault.first_tick, fault.name) for fault in ranked[:count])
+    if others := ranked[count:]:
         labels.append((min(fault.first_tick for fault in others), f"{len(others):,} more"))
-    return sorted(labels, key=itemgetter(0))
+    return labels
 
 
 def _shaded_s(run: Trajectory, faults: Sequence[Fault]) -> list[tuple[float, float]]:

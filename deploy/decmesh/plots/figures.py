@@ -4,14 +4,17 @@ This module lays out the panels, and `drawing` draws them. Samples and geometry 
 `decmesh.metrics.posture.indices`. A figure has the text width of a two-column page.
 
 The same trajectory gives a byte-identical file: there are no dates, random IDs or global state
-(pyplot), and only Matplotlib's bundled fonts are used.
+(pyplot), and only Matplotlib's bundled fonts are used. A text with characters that they lack stays
+text in an SVG, for the fonts of its viewer. Other formats show escape sequences.
 """
 
+import warnings
 from collections.abc import Sequence
 from io import BytesIO
 from typing import Any, NamedTuple
 
 import numpy as np
+from matplotlib import rc_context
 from matplotlib.axes import Axes
 from matplotlib.colors import AsinhNorm
 from matplotlib.figure import Figure
@@ -22,9 +25,7 @@ from matplotlib.transforms import Bbox
 from decmesh.metrics.injected.fault_log import faults_in_range
 from decmesh.metrics.posture.indices import finite_orientations, samples
 from decmesh.plots import drawing
-from decmesh.plots.decimation import (
-    min_max,
-)
+from decmesh.plots.decimation import min_max
 from decmesh.plots.drawing import TIME_TICKS_S, Frame, LegendPlacement, Motion, Window
 from decmesh.plots.fault_marks import label_rows, mark_faults
 from decmesh.plots.text_size import drawable, legend_columns, legend_rows, names_width_in, shortened
@@ -314,7 +315,7 @@ def enlarged_page(figure: Figure) -> Bbox | None:
     return Bbox.union([page, needed.padded(OVERHANG_PAD_IN)])
 
 
-def _prepare_texts(figure: Figure) -> None:
+def _prepare_texts(figure: Figure, *, is_svg: bool = False) -> None:
     for axis in (axis for axes in figure.axes for axis in (axes.xaxis, axes.yaxis)):
         # `STYLE` would show the default logarithmic labels as raw mathtext.
         if isinstance(axis.get_major_formatter(), LogFormatterMathtext):
@@ -322,15 +323,22 @@ def _prepare_texts(figure: Figure) -> None:
         if isinstance(axis.get_minor_formatter(), LogFormatterMathtext):
             axis.set_minor_formatter(LogFormatter())
     for text in figure.findobj(Text):
-        text.set_text(drawable(text.get_text()))
+        escaped = drawable(content := text.get_text())
+        if is_svg and escaped != content and content.replace("\n", "").isprintable():
+            text.set_fontfamily([STYLE["font.family"], "sans-serif"])
+            vars(text)["draw"] = rc_context({"svg.fonttype": "none"})(text.draw)
+        else:
+            text.set_text(escaped)
 
 
 def encode_figure(figure: Figure, extension: str, page: Bbox | None = None) -> bytes:
     """Render a figure in one of `FORMATS`. `page` replaces its extent, in inches."""
     content = BytesIO()
     options = PNG_OPTIONS if extension == "png" else {}
-    _prepare_texts(figure)
-    figure.savefig(
-        content, format=extension, metadata=FORMATS[extension], bbox_inches=page, **options
-    )
+    _prepare_texts(figure, is_svg=extension == "svg")
+    with warnings.catch_warnings():
+        warnings.filterwarnings("ignore", "Glyph .* missing")
+        figure.savefig(
+            content, format=extension, metadata=FORMATS[extension], bbox_inches=page, **options
+        )
     return content.getvalue()

@@ -18,7 +18,7 @@ LINE: dict[str, Any] = {
 REACH = 10.0
 """An axis grows by at most this multiple of its magnitude, so that a limit flattens no curve."""
 MARGIN = 0.06
-LABEL_SIZE, TITLE_SIZE = 6.0, 7.5
+LABEL_SIZE, TITLE_SIZE = 6.0, 7.0
 """Font sizes in points. A label shares its line with the title of the plot."""
 Range = tuple[float, float]
 

@@ -13,9 +13,7 @@ from decmesh.report.comparison.differences import differences, run_labels
 from decmesh.report.limits import on_leg
 from decmesh.report.page import Remark
 from decmesh.scenario.requirements import Requirement
-from decmesh.tabular.column_statistics import (
-    parts,
-)
+from decmesh.tabular.column_statistics import parts
 from protocol.robot.scenario import Scenario
 
 

@@ -14,6 +14,9 @@ from decmesh.metrics.judging.first_mismatch import accepted_nm
 from decmesh.metrics.measures.mismatch import DIFFERENCE_SIGNAL
 from decmesh.metrics.posture.carried_load import carried_load
 from decmesh.recording.reading import read_recording
+from decmesh.recording.time_range import TimeRange
+from decmesh.report.charts.baseline import baseline_chart
+from decmesh.report.runs import read_runs
 from decmesh.scenario.load import load
 from decmesh.text.overview import Advice, labelled_grid
 from tests.commands import decmesh as command
@@ -99,6 +102,22 @@ def test_no_limit_above_a_tenth_of_the_load_is_offered(scenario, offset_nm, is_o
     message = message_of(scenario, LIMIT)
     assert "the first signal to differ" in message
     assert ("require = " in message) == is_offered
+
+
+@pytest.mark.slow
+def test_a_time_range_invents_no_first_mismatch_and_no_start(scenario: Path) -> None:
+    scenario.write_text(f'require = ["{LIMIT}"]{SCENARIO}')
+    command("run", "port.toml", "--twin", "--no-follow-up", "--out", "run", cwd=scenario.parent)
+    early, late = (read_runs([scenario.parent / "run"], TimeRange(at))[0] for at in (0.07, 0.12))
+    before, after = (run.analysis.requirements[0].message for run in (early, late))
+    assert "part at 0.1 s" in before
+    assert "hip.cause, with 1.5 instead of 0 at 0.08 s" in before
+    assert "the laws already differ" in after
+    assert not re.search("part at|first signal", after)
+    assert "soon after" not in before + after
+    legend = baseline_chart(late, "hip").axes[0].get_legend()
+    assert legend
+    assert legend.get_texts()[-1].get_text().startswith("already differ")
 
 
 @pytest.mark.slow

@@ -1,7 +1,14 @@
 """Text measurement: text is truncated only if necessary and never exceeds the available width."""
 
-import pytest
+from xml.etree import ElementTree as ET
 
+import pytest
+from matplotlib import style
+from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
+
+from decmesh.plots.figures import STYLE, encode_figure
+from decmesh.plots.legends import add_legend
 from decmesh.plots.text_size import (
     KEY_GAP_IN,
     KEY_IN,
@@ -59,3 +66,15 @@ def test_label_is_truncated_to_fit_or_omitted(available_in: float) -> None:
         truncated.endswith("…") and label.startswith(truncated[:-1]) and len(truncated) > 12
     )
     assert shortened(label, 5.5, 9.0, letters_min=12) == label
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize(("name", "texts"), [("日本 <1>", ["日本 <1>"]), ("日\x1b", []), ("é", [])])
+def test_an_svg_leaves_missing_characters_to_the_fonts_of_its_viewer(name, texts) -> None:
+    with style.context(["default", STYLE]):
+        figure = Figure(figsize=(2.0, 1.0))
+        add_legend(figure, [Line2D([], [])], [name])
+        svg = ET.fromstring(encode_figure(figure, "svg"))  # noqa: S314 - drawn here
+        assert encode_figure(figure, "png").startswith(b"\x89PNG")
+    assert [each.text for each in svg.findall(".//{*}text")] == texts

@@ -23,6 +23,7 @@ from decmesh.report.sections.links import NO_SHARED_CLOCK, traffic
 from decmesh.report.sections.motion_and_elections import one_epoch, performance
 from decmesh.report.sections.run_table import NO_WALL_TIME
 from decmesh.scenario.load import load
+from decmesh.user_files.kept_files import keeping_files
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.decmesh.cli.recordings import invoke
@@ -241,6 +242,22 @@ def test_each_picture_is_written_as_svg_and_png(
     for path in pictures:
         start = b"<?xml" if path.suffix == ".svg" else b"\x89PNG"
         assert path.read_bytes().startswith(start)
+
+
+def test_a_report_deletes_only_the_unedited_figures_of_an_earlier_one(
+    lossy_report: tuple[Page, Pictures], tmp_path: Path
+) -> None:
+    page, pictures = lossy_report
+    fewer, notes = Pictures(several=False), list[str]()
+    fewer.images = pictures.images[:1]
+    with keeping_files(tmp_path, notes.append):
+        *_, original, edited = write(page, pictures, tmp_path)
+        edited.write_bytes(b"retouched")
+        (copy := original.with_stem("mine")).write_bytes(original.read_bytes())
+        (subfolder := tmp_path / PICTURES / "slides").mkdir()
+        _, *current = write(page, fewer, tmp_path)
+    assert set((tmp_path / PICTURES).iterdir()) == {*current, edited, copy, subfolder}
+    assert (edited.read_bytes(), notes) == (b"retouched", [])
 
 
 def report(*arguments: str, cwd: Path) -> subprocess.CompletedProcess[str]:

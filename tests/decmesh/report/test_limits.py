@@ -1,8 +1,11 @@
 """A report draws each requirement's limit in the plot of its measure or signal."""
 
 import pytest
+from matplotlib import style
 
+from decmesh.plots.figures import STYLE
 from decmesh.plots.limit_lines import LIMIT_COLOUR
+from decmesh.plots.text_size import width_in
 from decmesh.report.comparison.distributions import distributions
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import by_leg, read_runs
@@ -54,3 +57,20 @@ def test_a_leg_has_no_limit_of_the_other(tmp_path):
     legs = by_leg(recorded(tmp_path, f"body.legs = 2\n{required}"))
     elections(legs, pictures := Pictures(several=False))
     assert limits_by_panel(pictures) == [("Rounds to agreement", limit) for limit in (2, 1, 2)]
+
+
+def test_the_label_of_a_limit_covers_neither_the_plot_nor_its_title(tmp_path):
+    required = 'require = ["hip.term.max <= 5", "hip.term.min >= 0", "rounds_max <= 2"]'
+    runs = recorded(tmp_path, f'board.hip.controller = "limited_law:Law"\n{required}')
+    list(signals(runs, pictures := Pictures(several=False)))
+    elections(runs, pictures)
+    distributions(runs, pictures)
+    with style.context(["default", STYLE]):
+        panels = [axes for draw in pictures.factories for axes in draw().axes]
+        labels = [text for axes in panels for text in axes.texts if "<=" in text.get_text()]
+        assert len(labels) == 3
+        for label in labels:
+            box, axes = label.get_window_extent(), label.axes
+            title_end = axes.bbox.x0 + axes.figure.dpi * width_in(axes.get_title("left"), 7.0)
+            assert title_end <= box.x0
+            assert axes.bbox.y1 <= box.y0 < box.y1 <= axes.figure.bbox.y1

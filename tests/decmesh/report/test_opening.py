@@ -102,7 +102,7 @@ def test_the_loss_of_one_of_two_leaders_has_no_time_to_fail_over():
 def test_the_report_marks_lower_bounds_and_states_the_elections_covered():
     partitioned = reported(run("paper", SHORT, 'event=[{at_s=0.2, do="cut", link="all"}]'))
     rounds, latency, _, leader, _ = map(astuple, opening(partitioned, several=False).headlines)
-    assert all("2 of 10 elections" in detail for detail in (rounds[2], latency[2]))
+    assert all("8 of 10 never agreed" in detail for detail in (rounds[2], latency[2]))
     assert leader[:2] == ("Leaders", "20 %")
     page, _ = compose([partitioned])
     tables = [

@@ -1,16 +1,18 @@
 """The report and playback of a time range agree with those of the whole run."""
 
 import re
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.plots.figures import encode_figure
-from decmesh.recording.time_range import TimeRange
+from decmesh.recording.time_range import EXCERPT, TimeRange
 from decmesh.report.compose import compose
-from decmesh.report.runs import read_runs
+from decmesh.report.runs import analyse_recording, read_runs
 from tests.commands import decmesh
+from tests.decmesh import recordings
 
 pytestmark = pytest.mark.slow
 
@@ -83,3 +85,42 @@ def test_the_report_links_to_its_animation_and_stills(folder, tmp_path):
     links = re.findall(r'<a href="([^#].*?)"', (out / "report.html").read_text(encoding="utf-8"))
     assert [Path(link).stem for link in links] == ["still-10s", "motion"]
     assert all((out / link).is_file() for link in links)
+
+
+def page_between(first_tick, end_tick, *scenario):
+    part = replace(recordings.run(*scenario).rows(slice(first_tick, end_tick)), ending=EXCERPT)
+    part = replace(part, events=[each for each in part.events if each[0] < end_tick])
+    return compose([analyse_recording(recordings.recording(part), "part")])[0]
+
+
+CUT = "paper", "run.duration_s=1", 'event=[{at_s=0.2, do="cut", link="all", duration_s=0.45}]'
+
+
+def test_an_overlap_that_began_before_the_range_has_a_lower_bound():
+    assert "for at least 302 ms at 0.4 s" in page_between(400, 900, *CUT).openings[0].leaders[0]
+    assert "for 500 ms at 0.202 s" in page_between(100, 900, *CUT).openings[0].leaders[0]
+
+
+@pytest.mark.parametrize(
+    ("end_tick", "scenario"), [(680, CUT), (5005, ["hotplug"]), (5050, ["hotplug"])]
+)
+def test_a_range_does_not_deny_a_later_recovery(end_tick, scenario):
+    ((_, text),) = page_between(0, end_tick, *scenario).openings[0].faults
+    assert text.endswith("the range ended before a recovery")
+
+
+@pytest.mark.parametrize(("first_tick", "is_withheld"), [(0, False), (100, True)])
+def test_a_rise_time_needs_the_start(first_tick, is_withheld):
+    sections = page_between(first_tick, 990, *CUT).sections
+    (rows,) = (each.blocks[0].rows for each in sections if each.anchor == "performance")
+    cells = [row[-1] for row in rows if row[1].startswith("rise")]
+    assert {cell == "not meaningful" for cell in cells} == {is_withheld}
+
+
+@pytest.mark.parametrize(
+    ("first_tick", "verb"), [(0, "collapsed"), (2900, "had already collapsed")]
+)
+def test_a_collapse_before_the_range_is_not_dated(first_tick, verb):
+    limp = 'event=[{at_s=0, do="motor", joint="hip", fault="off"}]', "run.fallen_below=0.01"
+    page = page_between(first_tick, 4900, "paper", "run.duration_s=5", *limp)
+    assert f"the body {verb} at " in page.openings[0].reason

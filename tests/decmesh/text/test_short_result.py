@@ -204,3 +204,21 @@ def test_the_cable_between_two_legs_hides_no_recovery(joint, time_ms):
     rows = " ".join(lines("biped", "run.duration_s=0.3", cut)).partition("Faults ")[2]
     assert rows.startswith(f"0.1 to 0.151 s links of {joint} cut")
     assert f"all agree {time_ms} ms after the repair" in rows
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("event", "name"),
+    [
+        ('do="cut", link="ankle-knee"', "ankle-knee cut"),
+        ('do="loss", link="ankle-knee", loss=0.95', "ankle-knee: loss 95 %"),
+        ('do="motor", joint="knee", fault="jammed"', "knee motor: jammed"),
+    ],
+)
+def test_harmless_delays_with_a_slower_recovery_hide_no_other_fault(event, name):
+    delay = 'do="delay", link="knee-hip", delay_ms=2, duration_s=0.01'
+    delays = (f"at_s={0.02 + 0.1 * n:.2f}, {delay}" for n in range(SHOWN_MAX))
+    other = f"at_s=0.65, {event}, duration_s=0.34"
+    printed = after_events(*delays, other, settings=["election.rounds=8"])
+    assert f"0.65 to 0.99 s {name}" in " ".join(printed)
+    assert printed[-1].startswith("1 more")

@@ -8,7 +8,7 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import MaxNLocator
 
-from decmesh.metrics.judging.first_mismatch import ALREADY, first_mismatch, limited_joint, may_be_earlier
+from decmesh.metrics.judging.first_mismatch import ALREADY, first_mismatch, limited_joint
 from decmesh.metrics.measures.mismatch import LOAD_SHARE, MISMATCH, compared_torques
 from decmesh.metrics.posture.carried_load import carried_load
 from decmesh.plots.drawing import INK, SEGMENT_COLOURS, time_limits_s
@@ -51,8 +51,9 @@ def baseline_chart(run: ReportedRun, joint: str) -> Figure:
         apart.axhline(each.limit, **LINE)
     styles = {"law": LAW, "baseline": BASELINE}
     if (row := marked_row(run, joint)) is not None:
-        first_s = (trajectory.start_tick + row) * tick_s
-        label = ALREADY if may_be_earlier(trajectory, row) else f"first mismatch at {first_s:.9g} s"
+        tick = trajectory.start_tick + row
+        first_s = tick * tick_s
+        label = ALREADY if trajectory.may_be_earlier(tick) else f"first mismatch at {first_s:.9g} s"
         styles[label] = MARK | {"marker": "^", "markersize": 4}
         for axes in (both, apart):
             axes.axvline(first_s, marker="^", markersize=4, markevery=[0], clip_on=False, **MARK)

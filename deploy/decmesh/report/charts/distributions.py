@@ -26,9 +26,7 @@ from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import NOT_KNOWN, Epochs
 from decmesh.report.charts.strips import MISSED
 from decmesh.report.delivery import delivery_label
-from decmesh.tabular.column_statistics import (
-    parts,
-)
+from decmesh.tabular.column_statistics import parts
 from decmesh.tabular.columns import Floats, Integers
 
 WIDTH_IN, HEIGHT_IN = 3.5, 1.9

@@ -6,9 +6,7 @@ import numpy as np
 from matplotlib.figure import Figure
 
 from decmesh.metrics.posture.foot_margin import cop_m
-from decmesh.plots.decimation import (
-    min_max,
-)
+from decmesh.plots.decimation import min_max
 from decmesh.plots.drawing import INK, time_limits_s
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend, legend_entries

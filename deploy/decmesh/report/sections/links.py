@@ -24,9 +24,7 @@ from decmesh.report.sections.run_table import (
     run_table,
     spread_cells,
 )
-from decmesh.tabular.column_statistics import (
-    matching_rows,
-)
+from decmesh.tabular.column_statistics import matching_rows
 from decmesh.tabular.columns import Floats
 
 MEANINGS = {

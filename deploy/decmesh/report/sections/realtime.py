@@ -16,9 +16,7 @@ from decmesh.report.page import Block, Figure, PageTable, Remark, Section
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, by_leg, remarks
 from decmesh.report.sections.run_table import NONE, SPREAD_HEADER, run_table, spread_cells
-from decmesh.tabular.column_statistics import (
-    integer_sum,
-)
+from decmesh.tabular.column_statistics import integer_sum
 from decmesh.tabular.columns import (
     Floats,
     blocks,

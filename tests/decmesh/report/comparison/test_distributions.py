@@ -64,7 +64,10 @@ def test_epochs_that_began_in_agreement_are_counted_and_not_drawn():
 
 @pytest.mark.parametrize(
     ("events", "detail"),
-    [((), "median and max\n9 elections"), ((CUT,), "median\n2 of 9 never agreed")],
+    [
+        ((), "median and max\n9 elections"),
+        ((CUT.replace("0.25", "0.75"),), "median\n2 of 9 never agreed"),
+    ],
 )
 def test_the_headline_of_contested_epochs_counts_those_that_never_agreed(events, detail):
     sticky = recording(agreeing_until(100, run("paper", "run.duration_s=1", *events)))
