@@ -58,10 +58,11 @@ def make_room(path: Path, unfinished: Path | None = None) -> None:
 
 def delete_if_own(path: Path) -> None:
     """Delete a file only if decmesh wrote it, within `keeping_files`. Raises OSError."""
-    if (keeping := _KEEPING.get()) is not None and path.is_file() and not path.is_symlink():
-        _, known = _listed(keeping.folder, path)
-        if known and not known.isdisjoint(_digests(path)):
-            path.unlink()
+    if (keeping := _KEEPING.get()) is None or not path.absolute().is_relative_to(keeping.folder):
+        return
+    _, known = _listed(keeping.folder, path)
+    if known and path.is_file() and not path.is_symlink() and known.intersection(_digests(path)):
+        path.unlink()
 
 
 def _listed(folder: Path, path: Path) -> tuple[bytes, set[bytes]]:
