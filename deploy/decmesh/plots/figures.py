@@ -32,12 +32,7 @@ from decmesh.plots.text_size import drawable, legend_columns, legend_rows, names
 from decmesh.recording.changing_body import empty_sockets, measure_body
 from decmesh.recording.posture import com_m, joint_positions_m, sole_ends_m
 from decmesh.recording.trajectory import Trajectory
-from decmesh.tabular.columns import (
-    ColumnBuffer,
-    Floats,
-    Integers,
-    take,
-)
+from decmesh.tabular.columns import ColumnBuffer, Floats, Integers, take
 from plant_server.body.foot_state import FootState
 
 WIDTH_IN = 7.16

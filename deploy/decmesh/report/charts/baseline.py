@@ -12,14 +12,13 @@ from decmesh.metrics.judging.first_mismatch import ALREADY, first_mismatch, limi
 from decmesh.metrics.measures.mismatch import LOAD_SHARE, MISMATCH, compared_torques
 from decmesh.metrics.posture.carried_load import carried_load
 from decmesh.plots.drawing import INK, SEGMENT_COLOURS, time_limits_s
-from decmesh.plots.figures import WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.plots.limit_lines import LIMIT_COLOUR, LINE, draw_limits, range_with_limits
 from decmesh.plots.signal_steps import Steps, signal_steps
 from decmesh.plots.text_size import names_width_in
 from decmesh.report.charts import strips
 from decmesh.report.charts.signals import LEGEND_ROW_IN, Style, value_limits
-from decmesh.report.charts.timeline import draw_timeline, lane_names
+from decmesh.report.charts.timeline import lane_names
 from decmesh.report.runs import ReportedRun
 from decmesh.scenario.requirements import Requirement
 
@@ -61,13 +60,7 @@ def baseline_chart(run: ReportedRun, joint: str) -> Figure:
     handles = [Line2D([], [], **style) for style in styles.values()]
     add_legend(key, handles, [*styles], ncols=len(styles), loc="center left", borderaxespad=0.0)
     for axes in timeline:
-        plot_in = WIDTH_IN - left_in - strips.RIGHT_IN
-        draw_timeline(axes, run.analysis.spans, tick_s, time_s, plot_in)
-        strips.label_rows(axes, lanes[::-1])
-        strips.strip_title(axes, "Faults and commands")
-    lowest = [apart, *timeline][-1]
-    lowest.tick_params(labelbottom=True)
-    lowest.set_xlabel("Time (s)")
+        strips.draw_lanes(axes, run.analysis.spans, tick_s)
     assert isinstance(key.figure, Figure)
     return key.figure
 

@@ -16,7 +16,7 @@ from decmesh.plots.limit_lines import draw_limits
 from decmesh.plots.signal_steps import Steps
 from decmesh.plots.text_size import legend_columns, legend_rows, names_width_in
 from decmesh.report.charts import strips
-from decmesh.report.charts.timeline import draw_timeline, lane_names
+from decmesh.report.charts.timeline import lane_names
 from decmesh.report.limits import on_signal
 from decmesh.report.runs import ReportedRun, by_leg
 
@@ -64,11 +64,7 @@ def signal_chart(
     for axes, leg in zip(rows[len(limits) :], legs, strict=False):
         strips.draw_winners(axes, strips.Strips(leg.recording, leg.epochs, ()))
     if lanes:
-        draw_timeline(rows[-1], run.analysis.spans, tick_s, time_s, plot_in)
-        strips.label_rows(rows[-1], lanes[::-1])
-        strips.strip_title(rows[-1], "Faults and commands")
-    rows[-1].tick_params(labelbottom=True)
-    rows[-1].set_xlabel("Time (s)")
+        strips.draw_lanes(rows[-1], run.analysis.spans, tick_s)
     assert isinstance(key.figure, Figure)
     return key.figure
 

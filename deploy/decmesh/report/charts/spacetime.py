@@ -27,10 +27,7 @@ from decmesh.recording.arrays import LinkHistory, Recording
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import Epochs
 from decmesh.report.delivery import delivery_label
-from decmesh.tabular.columns import (
-    Floats,
-    blocks,
-)
+from decmesh.tabular.columns import Floats, blocks
 from protocol.robot.quorum import shown_urgency
 
 LEFT_IN, RIGHT_IN, TOP_IN, BOTTOM_IN = 0.98, 0.78, 0.3, 0.62

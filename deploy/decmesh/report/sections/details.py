@@ -15,12 +15,7 @@ from decmesh.report.delivery import delivery_label, listed_statuses
 from decmesh.report.page import PageTable, Section
 from decmesh.report.runs import ReportedRun, by_leg
 from decmesh.report.sections.run_table import NONE
-from decmesh.text.consensus_rows import (
-    coverage_text,
-    leader_text,
-    lower_bound_text,
-    times_text,
-)
+from decmesh.text.consensus_rows import coverage_text, leader_text, lower_bound_text, times_text
 from decmesh.text.overview import MODES, tick_rate_text
 from plant_server.spool.facts import PLUG_WAIT_S
 from protocol.counts import counted

@@ -1,12 +1,12 @@
 """The report's section on links: the delivery status and latency of their frames."""
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import zip_longest
 
 import numpy as np
 
-from decmesh.metrics.network.latency import Distribution, spread, transit_times_ns
+from decmesh.metrics.network.latency import spread, transit_times_ns
 from decmesh.metrics.network.link_counts import SENT_STATUSES, LinkCounts
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.report.charts import distributions as charts
@@ -60,7 +60,7 @@ NOT_TIMED = "One-way latency is unavailable: the boards reported no timestamps."
 def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     """Build the section on delivery and one-way latency, with remarks on runs without such data."""
     linked = [run for run in runs if any(link.sent for link in run.analysis.link_counts)]
-    latencies = {run.number: by_link for run in linked if (by_link := _latencies_ms(run))}
+    latencies = {run: by_link for run in linked if (by_link := _latencies_ms(run))}
     blocks: list[Block] = [
         *pictures.add_per_run(
             "fates",
@@ -72,7 +72,18 @@ def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
                 "is consumed in the tick after it was sent."
             ),
         ),
-        *_latency_figures(linked, latencies, pictures),
+        *range_figures(
+            "ways",
+            latencies,
+            pictures,
+            "One-way latency (ms, log scale)",
+            title="Link latency",
+            reading=(
+                "Percentiles of the time from the start of transmission to arrival, for each "
+                "directed link. This measures the host that ran the processes, not the simulated "
+                "bus or link delay."
+            ),
+        ),
     ]
     if linked:
         blocks += [_links_table(runs, linked), *_rejected_table(runs), *_reconnections(runs)]
@@ -84,7 +95,7 @@ def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     blocks += remarks(runs, single_board, "A robot with one board has no links.")
     without_frames = [run for run in runs if run.analysis.link_counts and run not in linked]
     blocks += remarks(runs, without_frames, "The run ended before the first frame was sent.")
-    untimed = [run for run in linked if run.number not in latencies]
+    untimed = [run for run in linked if run not in latencies]
     for reason in (NO_WALL_TIME, NO_SHARED_CLOCK, NOT_TIMED):
         blocks += remarks(runs, [run for run in untimed if _untimed_reason(run) == reason], reason)
     return Section("links", "Links", blocks)
@@ -139,34 +150,24 @@ def _untimed_reason(run: ReportedRun) -> str:
     return NOT_TIMED if run.recording.clocks_shared else NO_SHARED_CLOCK
 
 
-def _latency_figures(
-    runs: Sequence[ReportedRun], latencies: dict[int, list[tuple[str, Floats]]], pictures: Pictures
+def range_figures(
+    name: str,
+    times_ms: Mapping[ReportedRun, Sequence[tuple[str, Floats]]],
+    pictures: Pictures,
+    label: str,
+    **texts: str,
 ) -> list[Figure]:
-    rows: dict[int, list[tuple[str, Distribution]]] = {
-        number: [
-            (name, times)
-            for name, latencies_ms in by_link
-            if (times := spread(latencies_ms)) is not None
-        ]
-        for number, by_link in latencies.items()
+    """Add a figure with the percentiles of each run's named times, on a common axis."""
+    rows = {
+        run: [(row, times) for row, values_ms in named if (times := spread(values_ms))]
+        for run, named in times_ms.items()
     }
-    ends = [
-        np.array([(distribution.p50, distribution.maximum) for _, distribution in by_link])
-        for by_link in rows.values()
-    ]
-    limits_ms = log_limits(ends)
+    limits_ms = log_limits([np.array(times[1:]) for own in rows.values() for _, times in own])
     if limits_ms is None:
         return []
+    runs = [run for run in rows if rows[run]]
     return pictures.add_per_run(
-        "ways",
-        [run for run in runs if run.number in rows],
-        lambda run: charts.ranges(rows[run.number], limits_ms, "One-way latency (ms, log scale)"),
-        title="Link latency",
-        reading=(
-            "Percentiles of the time from the start of transmission to arrival, for each "
-            "directed link. This measures the host that ran the processes, not the simulated bus "
-            "or link delay."
-        ),
+        name, runs, lambda run: charts.ranges(rows[run], limits_ms, label), **texts
     )
 
 
@@ -238,12 +239,12 @@ def _reconnections(runs: Sequence[ReportedRun]) -> Iterator[Block]:
 
 
 def _latency_table(
-    runs: Sequence[ReportedRun], latencies: dict[int, list[tuple[str, Floats]]]
+    runs: Sequence[ReportedRun], latencies: dict[ReportedRun, list[tuple[str, Floats]]]
 ) -> PageTable:
     rows = [
         (run, [name, *spread_cells(latencies_ms, ".3f")])
         for run in runs
-        for name, latencies_ms in latencies.get(run.number, [])
+        for name, latencies_ms in latencies.get(run, [])
     ]
     return run_table(
         runs,

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator, Sequence
 import numpy as np
 from matplotlib.figure import Figure as Drawing
 
-from decmesh.metrics.network.latency import Distribution, spread
+from decmesh.metrics.network.latency import spread
 from decmesh.plots.drawing import board_colour, time_limits_s
 from decmesh.recording.changing_body import used_joints
 from decmesh.recording.epochs import NOT_KNOWN
@@ -15,12 +15,10 @@ from decmesh.report.charts.distributions import Group, log_limits
 from decmesh.report.page import Block, Figure, PageTable, Remark, Section
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, by_leg, remarks
+from decmesh.report.sections.links import range_figures
 from decmesh.report.sections.run_table import NONE, SPREAD_HEADER, run_table, spread_cells
 from decmesh.tabular.column_statistics import integer_sum
-from decmesh.tabular.columns import (
-    Floats,
-    blocks,
-)
+from decmesh.tabular.columns import Floats, blocks
 from decmesh.text.realtime_table import verdict
 
 POLICIES = {"skip": "skip", "catch-up": "catch up (at most 10 periods)"}
@@ -173,24 +171,11 @@ def _ages(run: ReportedRun) -> Iterator[tuple[str, Floats]]:
 
 
 def _age_figures(realtime_runs: Sequence[ReportedRun], pictures: Pictures) -> list[Figure]:
-    rows: dict[int, list[tuple[str, Distribution]]] = {
-        run.number: [
-            (name, distribution)
-            for name, ages_ms in _ages(run)
-            if (distribution := spread(ages_ms)) is not None
-        ]
-        for run in realtime_runs
-    }
-    percentiles = [
-        np.array(distribution[1:]) for run_rows in rows.values() for _, distribution in run_rows
-    ]
-    limits_ms = log_limits(percentiles)
-    if limits_ms is None:
-        return []
-    return pictures.add_per_run(
+    return range_figures(
         "ages",
-        [run for run in realtime_runs if rows[run.number]],
-        lambda run: charts.ranges(rows[run.number][::-1], limits_ms, "Age when used (ms)"),
+        {run: [*_ages(run)][::-1] for run in realtime_runs},
+        pictures,
+        "Age when used (ms)",
         title="Data age",
         reading=(
             "Age of each input when used, from median to maximum: observations and frames at the "

@@ -7,10 +7,7 @@ from decmesh.metrics.network.latency import Distribution, spread
 from decmesh.recording.epochs import NEVER
 from decmesh.report.page import PageTable
 from decmesh.report.runs import ReportedRun
-from decmesh.tabular.columns import (
-    Floats,
-    blockwise,
-)
+from decmesh.tabular.columns import Floats, blockwise
 
 NONE = "-"
 SPREAD_HEADER = ["samples", "p50", "p90", "p99", "max"]

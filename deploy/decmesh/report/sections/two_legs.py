@@ -32,9 +32,10 @@ def biped_motions(runs: Sequence[ReportedRun], pictures: Pictures) -> list[Figur
         title="Motion of both legs",
         reading=(
             "A: segment angles from the vertical, forward positive. Faults and disturbances are "
-            "labelled at their start. B and C: poses, evenly spaced along the motion, from light "
-            "to dark; the ring is the centre of mass. The right leg is dashed in A and B. In C the "
-            "robot faces the reader, so its left leg is on the right."
+            "labelled at their start; a cut or an outage of a link is grey. B and C: poses, evenly "
+            "spaced along the motion, from light to dark; the ring is the centre of mass. The "
+            "right leg is dashed in A and B. In C the robot faces the reader, so its left leg is "
+            "on the right."
         ),
         wide=True,
     )
