@@ -334,6 +334,7 @@ def test_the_status_reports_board_states_and_awaited_boards() -> None:
     answered: dict[str, Any] = {"enabled": True, "controlled_rad": 0.0}
     running = {"state": "running", **answered, "torque_nm": 7.0, "answered_tick": 1}
     syncing = {"state": "syncing", **answered, "torque_nm": 0.0, "answered_tick": 2}
+    syncing["enabled"] = False  # Its only frame belongs to the open tick.
     plugged = {"plugging": False, "plug_failure": None, "unplug_failure": None}
     healthy: dict[str, Any] = {
         "fault": None,
@@ -467,6 +468,7 @@ def test_a_paused_run_steps_by_the_requested_ticks() -> None:
     assert ask(lockstep, STATUS, watch=watch)["held"]
     assert ask(lockstep, PaceOrder(None, 2), watch=watch)["held_at_tick"] == 3
     assert [pace.holds(tick) for tick in (1, 2, 3)] == [False, False, True]
+    assert ask(lockstep, PaceOrder(None, 100), watch=watch)["held_at_tick"] == 103, "steps add up"
     open_tick(lockstep)
     assert ask(lockstep, PaceOrder(None, 0), watch=watch)["held_at_tick"] == 2
     assert ask(lockstep, PaceOrder(0.5), watch=watch)["held_at_tick"] == 2

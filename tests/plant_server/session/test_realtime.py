@@ -328,3 +328,18 @@ def test_an_assumed_expiry_ends_with_its_board() -> None:
     driver.remove(1, "died")
     run_tick(driver)
     assert driver.stale_ticks == [1, 0, 0]
+
+
+def test_the_status_has_the_leaders_of_the_last_tick() -> None:
+    def enabled() -> list[bool]:
+        watch = PlantWatch(list(driver.plant.config.joints))
+        return [board.enabled for board in status(driver, watch).boards]
+
+    driver = warmed_up(make_driver())
+    driver.receive_torque(0, torque(0, -1, 0.0))
+    run_tick(driver)
+    driver.receive_torque(0, torque(0, 0, 0.0, enabled=0))
+    assert enabled() == [True, False, False]
+    driver.receive_torque(1, torque(1, 0, 0.0))
+    run_tick(driver)
+    assert enabled() == [False, True, False]

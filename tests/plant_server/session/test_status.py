@@ -1,4 +1,4 @@
-"""The parts of the status that only some robots have: a free foot, two legs and a bus."""
+"""The status during a tick, and the parts that only some robots have."""
 
 from math import dist
 
@@ -12,12 +12,30 @@ from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
 from plant_server.session.status import status
 from plant_server.session.watch import PlantWatch
+from protocol.wire.frames import encode
 from tests.decmesh.emulation import needs_mujoco
-from tests.plant_server.plant import RUN
+from tests.plant_server.plant import RUN, open_tick, plant, torque_frame
 
 
 def status_of(lockstep):
     return status(lockstep, PlantWatch(list(lockstep.plant.config.joints)))
+
+
+@pytest.mark.parametrize("order", [(0, 1, 2), (2, 1, 0)])
+def test_a_change_of_leader_is_shown_only_with_its_whole_tick(order):
+    def leaders():
+        return [i for i, board in enumerate(status_of(lockstep).boards) if board.enabled]
+
+    lockstep, shown = plant(), []
+    for leader in (0, 2):
+        open_tick(lockstep)
+        for board in order:
+            frame = torque_frame(lockstep.plant.tick, board=board)
+            lockstep.receive_torque(board, encode(frame._replace(enabled=int(board == leader))))
+            shown.append(leaders())
+        lockstep.close()
+        shown.append(leaders())
+    assert shown == 3 * [[]] + 4 * [[0]] + [[2]]
 
 
 @needs_mujoco
