@@ -66,3 +66,24 @@ def test_a_running_robot_lists_each_recovery_once_it_is_known(browser, tmp_path)
         assert page.count(".events .awaited") == 0
         ticks = page.each(".events li", "Number(e.dataset.tick)")
         assert ticks == sorted(ticks, reverse=True)
+
+
+def test_a_booting_board_is_starting_and_its_plug_is_listed(browser, tmp_path):
+    def check(page):
+        page.wait_for(".boards tbody tr", "hipstarting")
+        page.wait_for(".events", "plug requested")
+        listed = page.each(".events li", "e.checkVisibility() && e.innerText")
+        assert "0.180 s\nhip: plug requested" in listed
+
+    options = *FAULTS, "--set=board.hip.clock.start_up_ms=50", "--set=run.duration_s=0.6"
+    with live_run(browser, "paper", tmp_path / "run", *options, "--no-follow-up") as page:
+        page.step(170 - page.tick())
+        page.wait_for(".boards tbody tr", "hipno board")
+        page.step(30)
+        check(page)
+        page.command("resume", "running")
+        page.wait_for(".headline", "completed")
+        for tick, state in ((179, "no board"), (290, "running"), (180, "starting")):
+            page.each("#at", f"(e.value = {tick}, e.dispatchEvent(new Event('input')))")
+            page.wait_for(".boards tbody tr", f"hip{state}")
+        check(page)
