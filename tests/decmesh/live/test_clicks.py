@@ -1,4 +1,6 @@
-"""A double click acts once, two separate clicks act twice, and Space follows the slider."""
+"""A double click or a held key acts once, separate clicks each act, Space follows the slider."""
+
+from functools import partial
 
 import pytest
 
@@ -31,6 +33,16 @@ def five_clicks(browser, selector):
         browser.mouse("mouseReleased", x, y, clickCount=count)
 
 
+def hold_enter(page, selector):
+    page.each(selector, "(e.focus(), 0)")
+    key = {"key": "Enter", "windowsVirtualKeyCode": 13}
+    for count in range(4):
+        page.browser.ask(
+            "Input.dispatchKeyEvent", type="keyDown", text="\r", autoRepeat=count > 0, **key
+        )
+    page.browser.ask("Input.dispatchKeyEvent", type="keyUp", **key)
+
+
 def test_a_double_click_acts_once_and_separate_clicks_each_act(browser, tmp_path):
     with live_run(browser, "paper", tmp_path / "run", codes=[130]) as page:
         push = ["push 40N --for 100ms --at trunk"]
@@ -45,8 +57,11 @@ def test_a_double_click_acts_once_and_separate_clicks_each_act(browser, tmp_path
         before = len(commands_sent(page))
         five_clicks(browser, button("push"))
         five_clicks(browser, "[data-command='step 1']")
-        eventually(lambda: page.tick() == end + 4)
-        assert commands_sent(page)[before:] == push + ["step 1"] * 4
+        eventually(lambda: page.tick() == end + 5)
+        assert commands_sent(page)[before:] == push + ["step 1"] * 5
+
+        assert act(page, partial(hold_enter, page), button("push")) == push
+        assert act(page, partial(hold_enter, page), "[name=force]") == push
 
         page.command("pace 0.001", "paused")
         assert act(page, browser.double_click, "#console button") == ["pace 0.001"]
