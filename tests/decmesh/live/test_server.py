@@ -12,7 +12,7 @@ import pytest
 from decmesh.cli.control.interpreter import CommandInterpreter
 from decmesh.failure import FailedError
 from decmesh.live.page_sources import PlaceholderSource
-from decmesh.live.server import PAGE, PageServer, Request, command_response
+from decmesh.live.server import NOT_FOUND, PAGE, PageServer, Request, command_response
 
 
 class Client:
@@ -46,7 +46,8 @@ def test_requests_without_the_token_get_404(client: Client) -> None:
     responses = {client.request("GET", path) for path in paths}
     commands = ["/command", f"/{wrong}/command"]
     responses |= {client.request("POST", path, "unplug knee") for path in commands}
-    assert responses == {(404, b"Not found.")}
+    assert responses == {(404, NOT_FOUND)}
+    assert b"URL" in NOT_FOUND, "the old tab of a restarted server gets the remedy"
 
 
 @pytest.mark.parametrize("name", ["../server.py", "page/../../server.py", "none.js", "%2e%2e/a.js"])

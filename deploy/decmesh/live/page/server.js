@@ -4,7 +4,7 @@
 const SOURCE_HEADER = "Page-Source";
 
 export class Disconnected extends Error {
-  message = "The connection to the server was lost. Start it again with decmesh live.";
+  message = "The connection to the server was lost. Start it again with decmesh live, and open the new URL.";
 }
 
 let headers = {};
