@@ -21,11 +21,15 @@ def test_the_command_line_covers_no_action_on_a_phone(browser, tmp_path):
             browser.screenshot()  # Renders a frame in the new size.
             page.click("[data-board=knee]")
             page.click("[data-command^=reference]", "reference knee 5deg: takes effect")
+            window = {"left": 0, "top": -1, "right": width, "bottom": height + 1}
+            check_inside(page.boxes("#banner"), window)
+            page.click("[data-board=knee]")
+            assert not page.visible("#banner")
             page.each("[name=angle]", "e.value = 400")
             page.click("[data-command^=reference]", "reference knee 400deg: Invalid value")
             assert page.texts("#result")[0].endswith("is too large; use at most ±183.3deg")
-            window = {"left": 0, "top": -1, "right": width, "bottom": height + 1}
-            check_inside(page.boxes("#result"), window)
+            check_inside(page.boxes("#banner"), window)
+            assert page.texts("#banner") == page.texts("#result")
             for top in range(0, 1000, 100):
                 browser.evaluate(f"scrollTo(0, {top}), 0")
                 (footer,) = page.boxes("#console")
@@ -54,3 +58,18 @@ def test_a_robot_that_has_ended_is_greyed_out(browser, tmp_path):
         browser.evaluate("window.fetch = realFetch; release(); 0")
         page.wait_for(".headline", "stopped")
         assert is_grey() == [False] * 3
+
+
+def test_events_stay_in_a_low_window_and_a_lost_server_leaves_no_leader(browser, tmp_path):
+    with live_run(browser, "paper", tmp_path / "run", codes=[130]) as page:
+        page.step(200)
+        page.wait_for(".tl-one", "hip")
+        browser.resize(1366, 650)
+        page.click("[data-board=knee]")
+        check_inside(page.boxes(".log"), *page.boxes("#robots"))
+        page.click("[data-command^=translate]", "translate")
+        check_inside(page.boxes(".log"), *page.boxes("#robots"))
+        browser.evaluate("window.fetch = () => Promise.reject(new TypeError()); 0")
+        page.wait_for("#mode", "Disconnected")
+        page.wait_for(".past-end .tl-story > :first-child", "no connection")
+        assert page.count(".tl-one") == 0

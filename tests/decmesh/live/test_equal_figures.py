@@ -67,7 +67,7 @@ def test_all_outputs_count_the_failed_elections(browser, tmp_path):
         page.wait_for(".tl-story", f"of {EPOCHS}")
         assert page.each(".tl-story > div", "e.innerText.split('\\n').slice(1)")[-2:] == [
             [str(failed), f"of {EPOCHS}"],
-            [f"{median} rounds, {median} ms", "max never"],
+            [f"{median} rounds, {median} ms", f"{failed} of {EPOCHS} never agreed"],
         ]
         assert page.each(".tl-story > div", "e.title")[-1].endswith("p99: never.")
 

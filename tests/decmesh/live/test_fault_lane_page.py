@@ -110,6 +110,14 @@ def test_faults_without_room_are_counted_and_the_longest_keeps_its_name(browser,
         assert max(counts) > 1
 
 
+def test_a_short_cut_keeps_its_name_among_longer_faults(browser, tmp_path):
+    pushes = [{**push(0.1 + 0.02 * i, 1, 1), "duration_s": 0.8} for i in range(5)]
+    events = [*pushes, cut(0.5, "knee-hip", duration_s=0.1)]
+    decmesh.run("paper", set={"run.duration_s": 1, "event": events}).save(tmp_path / "run")
+    with served_page(browser, recorded_source([tmp_path / "run"])) as page:
+        assert "knee-hip cut" in dict(labelled_bars(page)[0])
+
+
 def test_samples_end_a_healed_cut_and_add_the_next_one(browser, tmp_path):
     """The spool of a running robot ends at tick 100, during the first cut."""
     cuts = {90: [], 110: ["j1-j2"], 120: ["j1-j2", "j5-j6"], 130: ["j5-j6"], 140: ["j5-j6"]}

@@ -82,8 +82,34 @@ def test_the_drawing_of_two_legs_names_every_board(browser, tmp_path):
             check_inside(page.boxes(".board-name"), *page.boxes("svg.body"))
             for name in page.boxes(".board-name"):
                 assert [box for box in boxes if overlap(name, box)] == [name]
+            for key in page.each(".grip", "e.dataset.select"):
+                for part in (".grip", ".board-name")[: 2 if key.startswith("board") else 1]:
+                    browser.evaluate("document.querySelector('.target').selectedIndex = 0")
+                    page.click(f"{part}[data-select='{key}']")
+                    assert page.each(".target", "e.value") == [key]
         page.click("[data-board=left_knee]")
         assert page.texts(".board-name.selected") == ["knee"]
+
+
+def test_two_legs_with_four_faults_fit_a_low_window_and_a_phone(browser, tmp_path):
+    pytest.importorskip("mujoco")
+    links = "left_knee-left_hip", "right_knee-right_hip", "right_ankle-right_knee"
+    events = [cut(0.1, link, 0.4) for link in (*links, "left_ankle-right_ankle")]
+    events = [{**event, "at_s": 0.1 + 0.02 * i} for i, event in enumerate(events)]
+    with served_page(browser, recorded(tmp_path / "run", "biped", 0.6, event=events)) as page:
+        page.wait_for(".tl-legs", "Several winners")
+        page.wait_for(".outcome:is(.good, .warned, .bad)")
+        page.each(".outcome", "e.style.height = '38px'")  # The height of a live page's footer.
+        browser.resize(1366, 650)
+        browser.screenshot()  # Renders a frame in the new size.
+        check_inside(page.boxes(".tl-bar button, .tl-charts"), *page.boxes(".history"))
+        check_inside(page.boxes(".tl-charts canvas"), *page.boxes(".tl-charts"))
+
+        browser.resize(400, 700)
+        page.click("[data-board=right_hip_yaw]")
+        check_inside(page.boxes(".boards .selected"), *page.boxes(".boards"))
+        is_whole = "e.checkVisibility() && e.textContent !== '' && e.scrollWidth <= e.clientWidth"
+        assert page.each(".tl-story > :nth-child(2) .tl-why", is_whole) == [True, True]
 
 
 def test_several_recordings_are_named_by_their_folders(browser, tmp_path):
@@ -104,6 +130,11 @@ def test_an_epoch_step_stops_at_the_nearest_start(browser, tmp_path):
             eventually(lambda start=start: page.tick() == start)
             page.click(f"[aria-label='{direction} epoch']")
             assert page.each("#at", "e.value") == [str(end)]
+        page.each("#at", "(e.focus(), 0)")
+        for shift, end in ((8, 400), (0, 401)):
+            key = {"key": "ArrowRight", "windowsVirtualKeyCode": 39, "modifiers": shift}
+            browser.ask("Input.dispatchKeyEvent", type="keyDown", **key)
+            assert page.each("#at", "e.value") == [str(end)]
 
 
 def test_a_large_signal_shows_the_digits_that_change(browser, tmp_path):
@@ -119,3 +150,20 @@ def test_a_large_signal_shows_the_digits_that_change(browser, tmp_path):
             browser.evaluate(SPY % name)
             page.click("[title='Show all of the run']")
             page.wait(f"labels.has('{expected}')")
+
+
+def test_a_failed_baseline_is_explained_once_and_shows_both_torques(browser, tmp_path):
+    (tmp_path / "counting_law.py").write_text(COUNTING_LAW)
+    (tmp_path / "robot.toml").write_text(
+        'extends = "paper"\nrequire = ["hip.mismatch_nm <= 0.01", "lean_deg <= 90"]\n'
+        'board.hip = { controller = "counting_law:Law", baseline = "built-in" }\n'
+    )
+    options = "--twin", "--no-follow-up", "--duration=0.1", "--out=run"
+    command("run", "robot.toml", *options, cwd=tmp_path)
+    with served_page(browser, recorded_source([tmp_path / "run"])) as page:
+        page.wait_for(".requirements", "lean_deg <= 90")
+        assert page.texts(".outcome")[0].count("is violated") == 1
+        page.wait_for(".tl-choice", "baseline_nm")
+        browser.resize(1366, 650)
+        browser.screenshot()
+        assert page.texts(".tl-choice [aria-pressed=true]") == ["law_nm", "baseline_nm"]

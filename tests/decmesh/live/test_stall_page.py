@@ -24,6 +24,8 @@ def plant_process(port):
 def test_the_page_is_live_again_after_a_stall(browser, tmp_path):
     folder = tmp_path / "run"
     with live_run(browser, "paper", folder, codes=[130]) as page:
+        page.step(200)
+        page.wait_for(".tl-one", "hip")
         page.command("pace 0.01", "paused")
         page.click("#pause")
         page.wait_for("#mode", "Live")
@@ -33,6 +35,8 @@ def test_the_page_is_live_again_after_a_stall(browser, tmp_path):
             plant.suspend()
             try:
                 page.wait_for("#notice", "The plant does not answer")
+                page.wait_for(".past-end .tl-story > :first-child", "no answer")
+                assert page.count(".tl-one") == 0
                 page.command("heal", "the plant at")
                 assert page.texts("#result")[0].endswith("it may be suspended or overloaded")
                 with pytest.raises(LiveError, match="suspended, overloaded or of another release"):
@@ -43,7 +47,7 @@ def test_the_page_is_live_again_after_a_stall(browser, tmp_path):
             finally:
                 plant.resume()
         page.wait_for("#mode", "Live")
-        assert not page.visible("#notice")
+        assert not page.visible("#notice, .past-end")
         eventually(lambda: page.tick() > stalled_tick)
         page.click("[data-command=stop]")
         page.wait_for(".headline", "stopped")

@@ -113,8 +113,9 @@ export class BipedDrawing extends Drawing {
       const place = places.find(isFree); // A fallen body may leave none.
       if (place) taken.push(place);
       const { x, y } = place ?? disc;
-      const look = this.selected === `board:${joint}` ? "board-name selected" : "board-name";
-      setText(this.shape("labels", "text", `label ${joint}`, { x, y, class: look }), place ? text : "");
+      const key = `board:${joint}`;
+      const look = this.selected === key ? "board-name selected" : "board-name";
+      setText(this.shape("labels", "text", `label ${joint}`, { x, y, class: look, "data-select": key }), place ? text : "");
     }
   }
 

@@ -4,6 +4,9 @@
 const SINGLE_ROWS = 3;
 const [BAR_GAP_PX, LABEL_GAP_PX] = [2, 12];
 
+/** Return whether a fault removes a board or a link. Such a fault also shades the plots. */
+export const isOutage = ([, , , kind]) => kind === "cut" || kind === "outage";
+
 const collide = (a, b) => a.from < b.to && b.from < a.to;
 
 /** Label bars that end at `right`: inside a single one that has room, else to their right or left, else on top of them. */
@@ -47,11 +50,11 @@ function firstFit(bars, lane) {
 
 /**
  * Return the entries of each row. The lane reaches from pixel `first` to `last`, and `measure` gives the width of a label.
- * The order of time keeps a growing bar in its row. If that leaves some faults without a name, the longest get theirs first.
+ * The order of time keeps a growing bar in its row. If that leaves some faults without a name, outages get theirs first, and then the longest.
  */
 export function faultRows(bars, lane) {
   const rows = firstFit(bars, lane);
   if (rows.flat().length === bars.length) return rows;
   const ticks = ({ fault: [first, end] }) => end - first;
-  return firstFit(bars.toSorted((a, b) => ticks(b) - ticks(a)), lane);
+  return firstFit(bars.toSorted((a, b) => isOutage(b.fault) - isOutage(a.fault) || ticks(b) - ticks(a)), lane);
 }

@@ -30,8 +30,9 @@ function describe(robot, outcome) {
   robot.find(".outcome details").hidden = !count;
   robot.find(".outcome summary").textContent = `${count} warning${count === 1 ? "" : "s"}`;
   robot.find(".outcome ul").append(...outcome.warnings.map((textContent) => Object.assign(document.createElement("li"), { textContent })));
-  robot.find(".requirements").hidden = !outcome.requirements.length;
-  robot.find(".requirements").append(...outcome.requirements.map(requirementLine));
+  const others = outcome.requirements.filter(({ message }) => !outcome.verdict.includes(message));
+  robot.find(".requirements").hidden = !others.length;
+  robot.find(".requirements").append(...others.map(requirementLine));
   robot.find("[data-action=again]").hidden = !outcome.can_repeat;
   robot.find("[data-action=save]").hidden = !outcome.can_save;
 }

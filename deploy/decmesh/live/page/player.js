@@ -2,7 +2,8 @@
 
 import { ask } from "./timeline_data.js";
 
-const USES_SPACE = "input:not([type=range]), select, button, summary";
+const USES_ARROWS = "input:not([type=range]), select";
+const USES_SPACE = `${USES_ARROWS}, button, summary`;
 
 const $ = (id) => document.getElementById(id);
 
@@ -86,7 +87,7 @@ export class Player {
   }
 
   key(event) {
-    if (event.target.matches(event.key === " " ? USES_SPACE : "input, select")) return;
+    if (event.target.matches(event.key === " " ? USES_SPACE : USES_ARROWS)) return;
     if (event.key === " ") this.play(event.repeat ? this.playing : !this.playing);
     else if (event.key === "ArrowLeft" || event.key === "ArrowRight") {
       this.step({ dataset: { step: event.shiftKey ? "epoch" : "tick", by: event.key === "ArrowLeft" ? -1 : 1 } });

@@ -13,8 +13,10 @@ const LABELS = new Map([
   ["MCU load", "MCU"],
   ["Control errors", "Errors"],
 ]);
+/** The torques of a law and of its baseline. They are the subject of their run, so both are shown even if they must scroll. */
+export const COMPARED = ["law_nm", "baseline_nm"];
 // Any other plot is a signal, which the user has asked for, so it follows the first.
-const rank = ({ title }) => (LABELS.has(title) ? [...LABELS.keys()].indexOf(title) : 0.5);
+const rank = ({ title }) => (LABELS.has(title) ? [...LABELS.keys()].indexOf(title) : COMPARED.includes(title) ? -1 : 0.5);
 
 let choices = [];
 /** Return the choices of all robots on the page. */
@@ -94,7 +96,7 @@ export class PlotChoice {
     const common = this.plots.filter(({ title }) => all.every((choice) => choice.find(title)));
     for (const [place, { title }] of common.toSorted((a, b) => rank(a) - rank(b)).entries()) {
       showInAll(title, true);
-      if (place > 0 && all.some(({ overflows }) => overflows)) showInAll(title, false);
+      if (place > 0 && !COMPARED.includes(title) && all.some(({ overflows }) => overflows)) showInAll(title, false);
     }
     for (const { area } of all) area.style.overflowY = "";
     if (state() !== before) for (const choice of all) if (choice !== this) choice.onChange();

@@ -3,6 +3,7 @@
 
 import { PLAIN_MAX, colour, dashes, drawGrid, element, figure, legendKey, number, plotArea, search, stroke, surface, write } from "./chart.js";
 import { ExactTicks, PENDING } from "./exact_ticks.js";
+import { COMPARED } from "./plot_choice.js";
 import { ask } from "./timeline_data.js";
 
 const PLOTS_AT_FIRST = 3;
@@ -152,7 +153,7 @@ export class SignalPlots {
 
   offer(names) {
     for (; this.count < names.length; this.count += 1) {
-      if (this.count < PLOTS_AT_FIRST) this.add(names[this.count], this.count);
+      if (this.count < PLOTS_AT_FIRST || COMPARED.includes(names[this.count])) this.add(names[this.count], this.count);
       else {
         this.menu ??= this.createMenu();
         const option = this.menu.appendChild(new Option(names[this.count], this.count));
