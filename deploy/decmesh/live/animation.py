@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 
 from decmesh.bodies.shapes import Shape
 from decmesh.live.gif import write_gif
-from decmesh.live.recorded_run import ABSENT, RecordedRun
+from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.rendering.biped_picture import SIZE_PX, BipedPicture
 from decmesh.live.rendering.opengl import OpenGlRenderer
 from decmesh.live.rendering.simple_shapes import simple_shapes
@@ -42,6 +42,7 @@ from decmesh.recording.changing_body import bodies
 from decmesh.recording.mcap.viewers import BOARD_COLOURS
 from decmesh.recording.trajectory import Trajectory
 from decmesh.user_files.atomic_file import atomic_file
+from plant_server.session.status import ABSENT
 from protocol.robot.biped import CHAIN_JOINTS, LEGS
 from protocol.robot.states import State
 

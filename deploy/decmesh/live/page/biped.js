@@ -1,7 +1,8 @@
 // Draws a body with two legs from the side and from the front, and its feet from above.
 // The front view carries the boards and links. In it and from above, the robot's left is on the right.
 
-import { Drawing, setText, setTitle } from "./body.js";
+import { Drawing, setTitle } from "./body.js";
+import { write } from "./chart.js";
 import { fixed } from "./states.js";
 
 const [TOP, BOTTOM, ROW, FEET_WIDTH, SIDE_SHARE] = [26, 24, 14, 128, 0.33];
@@ -55,7 +56,7 @@ export class BipedDrawing extends Drawing {
   }
 
   caption(key, x, y, text, anchor = "middle") {
-    setText(this.shape("labels", "text", `caption ${key}`, { x, y, class: `caption ${anchor}` }), text);
+    write(this.shape("labels", "text", `caption ${key}`, { x, y, class: `caption ${anchor}` }), text);
   }
 
   drawBody({ name: panel, left, size, project }, biped) {
@@ -115,7 +116,7 @@ export class BipedDrawing extends Drawing {
       const { x, y } = place ?? disc;
       const key = `board:${joint}`;
       const look = this.selected === key ? "board-name selected" : "board-name";
-      setText(this.shape("labels", "text", `label ${joint}`, { x, y, class: look, "data-select": key }), place ? text : "");
+      write(this.shape("labels", "text", `label ${joint}`, { x, y, class: look, "data-select": key }), place ? text : "");
     }
   }
 

@@ -1,28 +1,18 @@
 // Draws the body, its boards and its links. The drawing uses pixels, so text and lines keep their size.
 
 import { BoardMap, beside, needsMap } from "./board_map.js";
+import { svgElement, write } from "./chart.js";
 import { BOARD_LABELS, LINK_LABELS } from "./states.js";
 import { elided } from "./strip.js";
 
-const SVG = "http://www.w3.org/2000/svg";
 const LAYERS = ["support", "leaders", "segments", "links", "boards", "labels", "marks"];
 const MARGIN = { top: 22, right: 34, rightWithMap: 16, bottom: 18 };
 const LABEL = { spacing: 15, characterWidth: 6.7, charactersMax: 14 };
 // A symbol repeats a board's state for readers who cannot tell the colours apart. They fit a radius of 6.
 const SYMBOLS = { starting: "M-2.6,0h.01M0,0h.01M2.6,0h.01", degraded: "M0,-3V.5M0,3v.01", "shut-down": "M-2.6,0H2.6", failed: "M-2,-2L2,2M2,-2L-2,2" };
 
-function create(parent, tag, attributes = {}) {
-  const element = parent.appendChild(document.createElementNS(SVG, tag));
-  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
-  return element;
-}
-
-export function setText(element, text) {
-  if (element.textContent !== text) element.textContent = text;
-}
-
 export function setTitle(element, text) {
-  setText(element.querySelector("title") ?? create(element, "title"), text);
+  write(element.querySelector("title") ?? svgElement(element, "title"), text);
 }
 
 function shortened(name) {
@@ -62,8 +52,8 @@ function arc(from, to, offset) {
 export function drawKey(parent, hasSockets, twoLegs) {
   const entry = (row, label, tag, attributes) => {
     const item = row.appendChild(document.createElement("span"));
-    const icon = create(item, "svg", { viewBox: "-7 -7 14 14", "aria-hidden": true });
-    create(icon, tag, attributes);
+    const icon = svgElement(item, "svg", { viewBox: "-7 -7 14 14", "aria-hidden": true });
+    svgElement(icon, tag, attributes);
     item.append(label);
     return icon;
   };
@@ -71,7 +61,7 @@ export function drawKey(parent, hasSockets, twoLegs) {
   for (const [status, label] of Object.entries(BOARD_LABELS)) {
     if (status === "socket" && !hasSockets) continue;
     const icon = entry(boards, label, "circle", { r: 6.2, class: `board ${status}` });
-    if (SYMBOLS[status]) create(icon, "path", { d: SYMBOLS[status], class: `symbol ${status}` });
+    if (SYMBOLS[status]) svgElement(icon, "path", { d: SYMBOLS[status], class: `symbol ${status}` });
   }
   entry(boards, "enabled", "circle", { r: 5, class: "ring enabled" });
   for (const [status, label] of Object.entries(LINK_LABELS)) entry(links, label, "path", { d: "M-6,0H7", class: `cable ${status}` });
@@ -85,14 +75,14 @@ export class Drawing {
   constructor(svg, scales) {
     this.svg = svg;
     this.scales = scales;
-    this.layers = Object.fromEntries(LAYERS.map((name) => [name, create(svg, "g")]));
+    this.layers = Object.fromEntries(LAYERS.map((name) => [name, svgElement(svg, "g")]));
     this.shapes = new Map();
     this.heightM = 0; // The upright or greatest height, so that a crouch or collapse does not zoom in.
   }
 
   /** Create or update a shape. Reusing the element keeps it clickable and focused while it moves. */
   shape(layer, tag, key, attributes) {
-    if (!this.shapes.has(key)) this.shapes.set(key, create(this.layers[layer], tag));
+    if (!this.shapes.has(key)) this.shapes.set(key, svgElement(this.layers[layer], tag));
     const element = this.shapes.get(key);
     for (const [name, value] of Object.entries(attributes)) {
       if (element.getAttribute(name) !== String(value)) element.setAttribute(name, value);
@@ -148,7 +138,7 @@ export class Drawing {
     view.boards.forEach(({ joint }, i) => {
       const [[x, y], [cx, cy], key] = [positions.get(joint), this.project(view.segments[i].start_m), `board:${joint}`];
       const look = this.selected === key || selectedEnds.includes(joint) ? "selected" : "";
-      setText(this.shape("labels", "text", `label ${joint}`, { x, y: y - labelRise, class: look, "data-select": key }), elided(joint, letters));
+      write(this.shape("labels", "text", `label ${joint}`, { x, y: y - labelRise, class: look, "data-select": key }), elided(joint, letters));
       this.shape("marks", "circle", `joint ${joint}`, { cx, cy, r: look ? 4 : 1.3, class: `joint ${look}` });
     });
   }
@@ -267,7 +257,7 @@ export class Drawing {
       const attributes = { x: 1, y: below, class: this.selected === key ? "selected" : "", "data-select": key };
       const label = this.shape("labels", "text", `label ${joint}`, attributes);
       label.style.fontSize = `${Math.min(12, spacing)}px`;
-      setText(label, shortened(joint));
+      write(label, shortened(joint));
       const start = LABEL.characterWidth * shortened(joint).length + 6;
       this.shape("leaders", "path", `leader ${joint}`, { d: `M${start},${below}H${Math.max(start, x - Math.abs(y - below))}L${x},${y}`, class: "leader" });
     });

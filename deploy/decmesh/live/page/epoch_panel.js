@@ -1,6 +1,6 @@
 // One election: boards as lines, rounds from left to right, messages as arrows, and the same as text.
 
-import { element, number } from "./chart.js";
+import { element, number, svgElement } from "./chart.js";
 import { boardColour, elided, plural } from "./strip.js";
 
 const [NAMES, RESULTS, PAD, TOP, ROW, COLUMN_MIN] = [100, 54, 12, 26, 38, 22];
@@ -11,13 +11,6 @@ const BREAK_AT = 0.36; // Not half way, where the two directions cross.
 
 const missed = ({ status }) => ![...ARRIVED, "broadcast", "pending"].includes(status);
 const frames = (messages) => messages.reduce((sum, message) => sum + message.frames, 0);
-
-function shape(parent, tag, attributes, text = "") {
-  const made = parent.appendChild(document.createElementNS("http://www.w3.org/2000/svg", tag));
-  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
-  made.textContent = text;
-  return made;
-}
 
 function describe(message, joints) {
   const route = message.receiver === null ? joints[message.sender] : `${joints[message.sender]} → ${joints[message.receiver]}`;
@@ -40,21 +33,21 @@ class Diagram {
     this.last = epoch.own_timers ? Math.max(epoch.latch_tick - epoch.first_tick, 1) : epoch.rounds;
     this.votes = new Map(epoch.votes.map((vote) => [`${vote.round} ${vote.board}`, vote]));
     const [row, height] = [element(parent, "div", "tl-diagram"), this.y(0) + 12];
-    this.names = shape(row, "svg", { width: NAMES, height });
+    this.names = svgElement(row, "svg", { width: NAMES, height });
     const rounds = element(row, "div");
-    this.results = shape(row, "svg", { width: RESULTS, height, class: "tl-results" });
+    this.results = svgElement(row, "svg", { width: RESULTS, height, class: "tl-results" });
     this.column = Math.max((rounds.clientWidth - 2 * PAD - 1) / this.last, COLUMN_MIN);
     const size = { width: Math.floor(this.x(this.last) + PAD), height };
-    this.svg = shape(rounds, "svg", { ...size, role: "img", "aria-label": "Messages by round; the list below has the same content" });
-    shape(this.names, "text", { x: NAMES - 2, y: 10, class: "tl-end" }, epoch.own_timers ? "tick" : "round");
+    this.svg = svgElement(rounds, "svg", { ...size, role: "img", "aria-label": "Messages by round; the list below has the same content" });
+    svgElement(this.names, "text", { x: NAMES - 2, y: 10, class: "tl-end" }, epoch.own_timers ? "tick" : "round");
     for (let column = 0; column <= this.last; column += 1) {
-      shape(this.svg, "text", { x: this.x(column), y: 10, class: "tl-middle" }, column === epoch.vote_round && !epoch.own_timers ? "vote" : `${column}`);
+      svgElement(this.svg, "text", { x: this.x(column), y: 10, class: "tl-middle" }, column === epoch.vote_round && !epoch.own_timers ? "vote" : `${column}`);
     }
     for (const board of joints.keys()) this.board(board);
     for (const message of epoch.messages) this.message(message);
     for (const vote of epoch.votes) {
-      const knot = shape(this.svg, "circle", { cx: this.x(vote.column), cy: this.y(vote.board), r: 4.5, fill: boardColour(vote.candidate, side) });
-      shape(knot, "title", {}, `${joints[vote.board]} after round ${vote.round}: ${joints[vote.candidate]} leads with ${number(vote.error_deg)}°`);
+      const knot = svgElement(this.svg, "circle", { cx: this.x(vote.column), cy: this.y(vote.board), r: 4.5, fill: boardColour(vote.candidate, side) });
+      svgElement(knot, "title", {}, `${joints[vote.board]} after round ${vote.round}: ${joints[vote.candidate]} leads with ${number(vote.error_deg)}°`);
     }
   }
 
@@ -65,22 +58,22 @@ class Diagram {
   board(board) {
     const { epoch, svg } = this;
     const [y, joint, own] = [this.y(board), this.joints[board], this.votes.get(`0 ${board}`)];
-    shape(svg, "line", { x1: PAD, x2: this.x(this.last), y1: y, y2: y, class: epoch.absent[board] ? "tl-lane tl-absent" : "tl-lane" });
-    shape(this.names, "rect", { x: 0, y: y - 4, width: 8, height: 8, fill: boardColour(board, this.side) });
-    const name = shape(this.names, "text", { x: 12, y: y + 4 }, `${elided(joint, NAME_LETTERS_MAX)}${own ? ` ${number(+own.error_deg?.toFixed(2))}°` : ""}`);
-    shape(name, "title", {}, joint);
+    svgElement(svg, "line", { x1: PAD, x2: this.x(this.last), y1: y, y2: y, class: epoch.absent[board] ? "tl-lane tl-absent" : "tl-lane" });
+    svgElement(this.names, "rect", { x: 0, y: y - 4, width: 8, height: 8, fill: boardColour(board, this.side) });
+    const name = svgElement(this.names, "text", { x: 12, y: y + 4 }, `${elided(joint, NAME_LETTERS_MAX)}${own ? ` ${number(+own.error_deg?.toFixed(2))}°` : ""}`);
+    svgElement(name, "title", {}, joint);
     const missing = epoch.absent[board] ? "no board" : "no vote";
     const result = epoch.enabled[board] ? "enabled" : "disabled";
-    shape(this.results, "text", { x: 0, y: y + 4, class: epoch.enabled[board] ? "tl-enabled" : "" }, epoch.members[board] ? result : missing);
+    svgElement(this.results, "text", { x: 0, y: y + 4, class: epoch.enabled[board] ? "tl-enabled" : "" }, epoch.members[board] ? result : missing);
   }
 
   message(message) {
     const vote = this.votes.get(`${message.round} ${message.sender}`);
-    const group = shape(this.svg, "g", { class: `tl-message${missed(message) ? " tl-missed" : ""}`, stroke: boardColour(vote.candidate, this.side) });
-    shape(group, "title", {}, `Round ${message.round}: ${describe(message, this.joints)}`);
+    const group = svgElement(this.svg, "g", { class: `tl-message${missed(message) ? " tl-missed" : ""}`, stroke: boardColour(vote.candidate, this.side) });
+    svgElement(group, "title", {}, `Round ${message.round}: ${describe(message, this.joints)}`);
     const [x1, y1] = [this.x(message.column), this.y(message.sender)];
     if (message.receiver === null) {
-      shape(group, "path", { d: `M${x1 + 6} ${y1 - 6}q5 6 0 12m4 -16q8 10 0 20` });
+      svgElement(group, "path", { d: `M${x1 + 6} ${y1 - 6}q5 6 0 12m4 -16q8 10 0 20` });
       return;
     }
     const [dx, dy] = [(1 + message.late_ticks) * this.column, this.y(message.receiver) - y1];
@@ -89,9 +82,9 @@ class Diagram {
     let share = arrives ? 1 - 6 / Math.hypot(dx, dy) : BREAK_AT;
     if (!inTime) share = (this.x(this.last) - x1) / dx;
     const [x2, y2] = [x1 + share * dx, y1 + share * dy];
-    shape(group, "line", { x1, y1, x2, y2, "stroke-dasharray": ["late", "pending"].includes(message.status) ? "4 2" : "none" });
-    if (arrives) shape(group, "path", { d: "M-5 -2.5L0 0L-5 2.5", transform: `translate(${x2} ${y2}) rotate(${(Math.atan2(dy, dx) * 180) / Math.PI})` });
-    if (missed(message)) shape(group, "path", { d: `M${x2 - 3.5} ${y2 - 3.5}l7 7m0 -7l-7 7`, class: "tl-cross" });
+    svgElement(group, "line", { x1, y1, x2, y2, "stroke-dasharray": ["late", "pending"].includes(message.status) ? "4 2" : "none" });
+    if (arrives) svgElement(group, "path", { d: "M-5 -2.5L0 0L-5 2.5", transform: `translate(${x2} ${y2}) rotate(${(Math.atan2(dy, dx) * 180) / Math.PI})` });
+    if (missed(message)) svgElement(group, "path", { d: `M${x2 - 3.5} ${y2 - 3.5}l7 7m0 -7l-7 7`, class: "tl-cross" });
   }
 }
 
