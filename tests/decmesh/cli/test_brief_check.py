@@ -1,6 +1,7 @@
 """By default, `check` prints its verdict, what to change, and the figures behind that."""
 
 import json
+import re
 
 import pytest
 from typer.testing import CliRunner
@@ -29,6 +30,12 @@ def test_the_answer_on_the_rounds_omits_what_verbose_and_json_keep(tmp_path):
     assert "% loss (weighted by time)" in brief
     warnings = json.loads(check(*settings, "--json"))["warnings"]
     assert any(REPLAY_NOTES[0] in each for each in warnings)
+
+
+def test_the_rounds_for_a_detour_do_not_undo_the_recommended_ones():
+    settings = 'network.spare_links=["ankle-hip"]', "link.loss=0.2", "election.rounds=1"
+    printed = check(*(f"--set={each}" for each in settings))
+    assert re.findall(r"--set election\.rounds=(\d+)", printed) == ["4", "4"]
 
 
 @pytest.mark.parametrize(
