@@ -36,6 +36,14 @@ def test_the_figures_follow_from_the_outage_and_the_files_name_the_log(trace, tm
 
 
 @pytest.mark.slow
+def test_a_sample_of_a_sparse_log_is_one_observation(tmp_path):
+    rows = (f"{second},{second % 2},0\n" for second in range(45))
+    (log := tmp_path / "sparse.csv").write_text("time_s,delay_ms,loss\n" + "".join(rows))
+    (row,) = measure_consensus(link_trace=log, rounds=6, **LINE)
+    assert (row["enabled_1"], row["enabled_1_low"]) == (1, pytest.approx(0.92, abs=0.005))
+
+
+@pytest.mark.slow
 def test_boards_that_run_a_protocol_fail_as_often_as_the_replay(trace):
     table = measure_consensus(link_trace=trace, protocol="quorum", epochs=1000, **LINE)
     assert 0.02 < table[0]["failed_exact"] == pytest.approx(table[0]["failed"], abs=0.01)
