@@ -9,6 +9,7 @@ from itertools import count, takewhile
 
 from msgspec.structs import replace
 
+from decmesh.scenario.execution_order import execution_order
 from decmesh.scenario.inverse_events import normalised
 from decmesh.scenario.link_events import split_leader_events
 from plant_server.session.command_queue import scenario_queue
@@ -144,7 +145,6 @@ def _named(
         return 0
 
     queue = scenario_queue(actions, scenario.adjacency, scenario.timed_unplugs)
-    while (tick := queue.next_tick) is not None:
-        if (entry := queue.due_entry(tick, board_for=board_for)) is not None:
-            _, action = actions[entry.number]
-            yield entry.tick, entry.plain if isinstance(entry.plain, LinkCommand) else action
+    for each in execution_order(queue, board_for=board_for):
+        _, action = actions[each.number]
+        yield each.due_tick, each.command if isinstance(each.command, LinkCommand) else action

@@ -1,7 +1,7 @@
 """Conversion of decimal times to whole ticks."""
 
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from math import ceil
 
 from protocol.robot.loop_rates import RATE_TOLERANCE
@@ -55,14 +55,3 @@ def rounding_notes(name: str, delay_ms: float, tick_ms: float) -> Iterator[str]:
             f"a {name} of {delay_ms:.10g} ms is rounded up to"
             f" {ticks_up(delay_ms, tick_ms) * tick_ms:g} ms, a whole number of ticks"
         )
-
-
-def one_per_tick(due_ticks: Iterable[int]) -> Iterator[int]:
-    """Yield the tick of each command, given in order, if each takes one tick (S15).
-
-    Unlike `execution_order`, this ignores start-ups. Its callers decide digests, accepted files,
-    seeded plans and the reading of recordings, so their results must not change.
-    """
-    tick = -1
-    for due_tick in due_ticks:
-        yield (tick := max(tick + 1, due_tick))

@@ -6,11 +6,14 @@ from random import Random
 import pytest
 
 import decmesh
+from decmesh.metrics.judging.planned_events import planned_range
 from decmesh.recording.as_scenario import saved_scenario
+from decmesh.recording.continuation import continuation
+from decmesh.recording.schedule import _effect, _simulated_effects
 from decmesh.recording.trajectory import simulated
-from decmesh.scenario.execution_order import execution_order
+from decmesh.scenario.execution_order import execution_ticks, named_executions
 from decmesh.scenario.load import load
-from protocol.robot.events import Admission, Plug, Scheduled, Unplug
+from protocol.robot.events import Admission, Command, Plug, Scheduled, Unplug
 
 CUT = {"at_s": 0.01, "do": "cut", "link": "knee", "duration_s": 0.02}
 PUSH = {"at_s": 0.01, "do": "push", "segment": "trunk", "force_n": 1.0, "duration_s": 0.01}
@@ -65,26 +68,70 @@ def random_events(random):
     ]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", range(20))
-def test_the_predicted_ticks_of_groups_and_start_ups_are_those_of_the_recording(seed):
+def crowded_keys(seed):
+    """Return a group, kills within one tick and random faults, on boards with a start-up."""
     random = Random(seed)
     group = random.choice([UNPLUG | {"joint": "all"}, CUT])
-    keys = {
+    kills = [UNPLUG | {"joint": joint, "at_s": 0.04, "mid_tick": True} for joint in ("knee", "hip")]
+    return {
         "run.duration_s": 0.2,
-        "event": [group | {"at_s": 0.005, "duration_s": 0.004}, *random_events(random)],
+        "event": [group | {"at_s": 0.005, "duration_s": 0.004}, *random_events(random), *kills],
         "board.*.clock.start_up_ms": 1 + seed % 3,
         "board.hip.clock.start_up_jitter_ms": seed % 4,
     }
+
+
+def run_of(keys):
     with warnings.catch_warnings(action="ignore"):
-        run = decmesh.run("paper", set=keys).ticks
-    predicted = list(execution_order(run.scenario))
+        return simulated(decmesh.Scenario("paper", keys).resolved())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(20))
+def test_the_predicted_ticks_of_groups_and_start_ups_are_those_of_the_recording(seed):
+    run = run_of(crowded_keys(seed))
+    predicted = list(named_executions(run.scenario))
     commands = [entry for entry in run.events if isinstance(entry[1], Scheduled)]
     assert [(each.tick, each.command) for each in predicted] == commands
     admitted = [(tick, each.board) for tick, each in run.events if isinstance(each, Admission)]
     assert [
         (each.tick, each.admitted) for each in predicted if each.admitted is not None
     ] == admitted[3:]
+    own = [(event.tick, event.command) for event in run.scenario.events]
+    effects = [(tick, _effect(each)) for tick, each in run.events if tick >= 0 and _effect(each)]
+    assert list(_simulated_effects(own, run.scenario, run.end_tick)) == effects
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(20))
+def test_the_planned_events_after_a_run_are_those_of_a_longer_recording(seed):
+    def timeline(run):
+        kept = (entry for entry in run.events if isinstance(entry[1], Command | Admission))
+        return [(tick, each.board if isinstance(each, Admission) else each) for tick, each in kept]
+
+    # The run ends after all starts, while boards start up and before some ends.
+    keys = {"run.duration_s": 0.03, "board.*.clock.start_up_ms": 8 * (seed % 4)}
+    durations_s = [Random(seed + i).randint(8, 12) / 1e3 for i in range(2)]
+    group = UNPLUG | {"at_s": 0.012, "joint": "all", "duration_s": durations_s[0] + seed % 2 / 100}
+    events = [group, CUT | {"at_s": 0.02, "duration_s": durations_s[1] + 0.004}]
+    run = run_of(keys | {"event": events})
+    longer = simulated(continuation(run, {}, 100))
+    assert timeline(planned_range(run, {}, 100)) == timeline(longer) != timeline(run)
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_the_due_ticks_alone_give_the_recorded_ticks_without_start_ups(seed):
+    run = run_of(SHORT | {"event": random_events(Random(seed))})
+    recorded = [tick for tick, each in run.events if isinstance(each, Scheduled)]
+    assert list(execution_ticks(event.tick for event in run.scenario.events)) == recorded
+
+
+def test_a_command_for_the_leader_takes_its_tick_in_the_prediction():
+    events = [UNPLUG | {"at_s": 0.15, "joint": "leader"}, PUSH | {"at_s": 0.15}]
+    run = run_of({"run.duration_s": 0.2, "event": events})
+    (push,) = named_executions(run.scenario)
+    assert push.tick == 151
+    assert (push.tick, push.command) in run.events
 
 
 @pytest.mark.slow
