@@ -153,3 +153,13 @@ def test_saving_a_run_moves_no_end(has_trace, is_shortened, tmp_path, monkeypatc
         again = simulated(load(str(file)))
         assert commands(again) == commands(result.ticks), seed
         assert again.state_sha256 == result.ticks.state_sha256, seed
+
+
+@pytest.mark.slow
+def test_saving_a_run_with_a_trace_keeps_the_end_of_a_queued_outage_after_the_run(tmp_path):
+    keys = {"run.duration_s": 0.012, "event": [PUSH, UNPLUG]}
+    links = [{"trace": [[0.0, 0.0, 0.0], [0.005, 1.0, 0.1], [0.1, 0.0, 0.0]]}]
+    with warnings.catch_warnings(action="ignore"):
+        decmesh.run("paper", set=keys | {"link": links}, follow_up=False).save(tmp_path / "run")
+    (file := tmp_path / "saved.toml").write_text(saved_scenario(tmp_path / "run").text)
+    assert [plug.tick for plug in load(str(file)).rig.late_plugs] == [11 + 5]
