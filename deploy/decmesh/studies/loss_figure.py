@@ -5,22 +5,19 @@ results give a byte-identical file.
 """
 
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 from typing import Any
 
 import numpy as np
-from matplotlib import style
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.ticker import PercentFormatter
 
 from decmesh.metrics.measures.table import STANDING_FROM_S
 from decmesh.plots.drawing import INK, draw_range, nested_marker_size, series_style
-from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
+from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.consensus.theory import several_enabled
 from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
-from decmesh.studies.figure_files import save_figure
 from decmesh.studies.loss import LOSS, LOSSES, ROUNDS
 from decmesh.studies.study.groups import MeasureSpread, StudyGroup
 from decmesh.studies.study.table import mark_legend, marks
@@ -35,25 +32,24 @@ STANDING_LABEL = f"filled: from upright, after {STANDING_FROM_S:g} s"
 DEVIATION_LABEL = "hollow: from the loss-free run"
 
 
-def loss_figure(groups: Sequence[StudyGroup], stem: Path) -> list[Path]:
-    """Draw all panels and return the files written. Raises OSError."""
-    with style.context(["default", STYLE]):
-        falls = any(group.fell for group in groups)
-        figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN * (2 if falls else 1)), dpi=DOTS_PER_INCH)
-        grid = figure.add_gridspec(2 if falls else 1, 2)
-        bottom, top = (0.1, 0.95) if falls else (0.15, 0.9)
-        figure.subplots_adjust(0.075, bottom, 0.985, top, wspace=0.22, hspace=0.3)
-        draw_agreement(figure.add_subplot(grid[0, 0]), groups)
-        draw_balance(figure.add_subplot(grid[0, 1]), groups)
-        if falls:
-            draw_falls(figure.add_subplot(grid[1, :]), groups)
-        if any(group.complete < group.runs for group in groups):
-            figure.text(0.075, 0.005, "   ".join(mark_legend(groups)), color=INK, size=6.5)
-        for axes in figure.axes:
-            last = float(LOSSES[-1])
-            axes.set(xlabel="Frame loss on every link", xlim=(-0.015, last + 0.015))
-            axes.xaxis.set_major_formatter(PercentFormatter(1.0))
-        return save_figure(figure, stem)
+def loss_drawing(groups: Sequence[StudyGroup]) -> Figure:
+    """Draw all panels. The caller must have activated the plot style."""
+    falls = any(group.fell for group in groups)
+    figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN * (2 if falls else 1)), dpi=DOTS_PER_INCH)
+    grid = figure.add_gridspec(2 if falls else 1, 2)
+    bottom, top = (0.1, 0.95) if falls else (0.15, 0.9)
+    figure.subplots_adjust(0.075, bottom, 0.985, top, wspace=0.22, hspace=0.3)
+    draw_agreement(figure.add_subplot(grid[0, 0]), groups)
+    draw_balance(figure.add_subplot(grid[0, 1]), groups)
+    if falls:
+        draw_falls(figure.add_subplot(grid[1, :]), groups)
+    if any(group.complete < group.runs for group in groups):
+        figure.text(0.075, 0.005, "   ".join(mark_legend(groups)), color=INK, size=6.5)
+    for axes in figure.axes:
+        last = float(LOSSES[-1])
+        axes.set(xlabel="Frame loss on every link", xlim=(-0.015, last + 0.015))
+        axes.xaxis.set_major_formatter(PercentFormatter(1.0))
+    return figure
 
 
 def draw_agreement(axes: Axes, groups: Sequence[StudyGroup]) -> None:

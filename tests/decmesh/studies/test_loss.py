@@ -9,8 +9,9 @@ import pytest
 from rich.console import Console
 
 from decmesh.studies.consensus.theory import several_enabled
+from decmesh.studies.figure_files import save_figure
 from decmesh.studies.loss import LOSS, loss_groups, points
-from decmesh.studies.loss_figure import loss_figure
+from decmesh.studies.loss_figure import loss_drawing
 from decmesh.studies.loss_table import loss_table
 from decmesh.studies.study.run import SCENARIO_RUNS, Study
 from decmesh.studies.study.task import Row
@@ -18,6 +19,10 @@ from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.runner import Sweep
 from tests.commands import decmesh
 from tests.decmesh.studies.study.pole import SerialPool
+
+
+def loss_figure(groups, stem):
+    return save_figure(lambda: loss_drawing(groups), stem)
 
 
 @pytest.fixture(scope="module")

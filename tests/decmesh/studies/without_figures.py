@@ -8,7 +8,7 @@ from typer.testing import CliRunner, Result
 from decmesh.cli.application import app
 
 FIGURE_WRITERS = {
-    "study": ["decmesh.studies.study.figure.study_figure"],
+    "study": ["decmesh.cli.study_scenario.save_figure"],
     "measure": [
         "decmesh.studies.consensus.figure.consensus_figure",
         "decmesh.studies.consensus.comparison_figure.comparison_figure",

@@ -6,10 +6,8 @@ never reached is marked in a band above the data, and a fall is marked with a cr
 
 from collections.abc import Callable, Sequence
 from math import nan
-from pathlib import Path
 from typing import Any, NamedTuple
 
-from matplotlib import style
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
@@ -20,7 +18,6 @@ from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend, legend_entries
 from decmesh.plots.text_size import legend_columns, legend_rows
 from decmesh.studies.election_period.run import PERIOD, variables
-from decmesh.studies.figure_files import save_figure
 from decmesh.studies.study.task import Row
 from plant_server.session.record import COMPLETE
 
@@ -52,18 +49,8 @@ class Line(NamedTuple):
     value_of: Callable[[Row], float | None]
 
 
-def te_figure(rows: Sequence[Row], default_s: float, stem: Path) -> list[Path]:
-    """Draw all panels and return the files written. Raises OSError.
-
-    `default_s` is the scenario's own T_e.
-    """
-    with style.context(["default", STYLE]):
-        figure = te_drawing(rows, default_s)
-        return save_figure(figure, stem)
-
-
 def te_drawing(rows: Sequence[Row], default_s: float) -> Figure:
-    """Draw all panels. The caller must have activated the plot style."""
+    """Draw all panels, in the plot style. `default_s` is the scenario's own T_e."""
     figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH)
     figure.subplots_adjust(left=0.05, right=0.99, bottom=BOTTOM, top=TOP, wspace=0.11, hspace=0.24)
     panels = figure.subplots(2, 2, sharex=True).ravel()

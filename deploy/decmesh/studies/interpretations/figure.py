@@ -7,9 +7,7 @@ As in `decmesh.plots.figures`, the same results give a byte-identical file.
 """
 
 from collections.abc import Callable, Sequence
-from pathlib import Path
 
-from matplotlib import style
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
@@ -17,9 +15,8 @@ from matplotlib.ticker import FuncFormatter, LogLocator, NullFormatter
 
 from decmesh.metrics.summary import Summary
 from decmesh.plots.drawing import INK, PALE, SEGMENT_COLOURS
-from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
+from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
-from decmesh.studies.figure_files import save_figure
 from decmesh.studies.interpretations.run import InterpretationResult
 from decmesh.studies.interpretations.score import ENERGIES, FIGURES, SHAPE
 from decmesh.text.table_ii import PAPER
@@ -33,13 +30,6 @@ PARTS = (
     ("path", SEGMENT_COLOURS[2]),
     ("energy", SEGMENT_COLOURS[4]),
 )
-
-
-def interpretations_figure(results: Sequence[InterpretationResult], stem: Path) -> list[Path]:
-    """Draw all panels and return the files written. Raises OSError."""
-    with style.context(["default", STYLE]):
-        figure = interpretations_drawing(results)
-        return save_figure(figure, stem)
 
 
 def interpretations_drawing(results: Sequence[InterpretationResult]) -> Figure:

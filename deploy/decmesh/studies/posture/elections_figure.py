@@ -4,21 +4,18 @@ As in `decmesh.plots.figures`, the same results give a byte-identical file.
 """
 
 from collections.abc import Callable, Sequence
-from pathlib import Path
 from typing import Any
 
-from matplotlib import style
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import FixedLocator, FuncFormatter, NullLocator
 
 from decmesh.plots.drawing import INK, PALE, draw_range, nested_style
-from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
+from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.fall_rate import LEFT_OUT, SURVIVORS_LEGEND
 from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
-from decmesh.studies.figure_files import save_figure
 from decmesh.studies.labels import loss_label
 from decmesh.studies.posture.elections import ElectionSway, Spread
 from decmesh.studies.posture.run import BODY_SWAY, TRUNK
@@ -35,13 +32,6 @@ PANELS: tuple[tuple[str, Callable[[ElectionSway], Spread | None], float], ...] =
 )
 """Title, getter of a row's value, and the value of the original controller."""
 BASELINE_STYLE: dict[str, Any] = {"color": PALE, "linewidth": 3.0, "zorder": 0}
-
-
-def elections_figure(rows: Sequence[ElectionSway], stem: Path) -> list[Path]:
-    """Draw all panels and return the files written. Raises OSError."""
-    with style.context(["default", STYLE]):
-        figure = elections_drawing(rows)
-        return save_figure(figure, stem)
 
 
 def elections_drawing(rows: Sequence[ElectionSway]) -> Figure:

@@ -4,11 +4,11 @@ As in `decmesh.plots.figures`, the same results give a byte-identical file.
 """
 
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import numpy as np
-from matplotlib import style
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
@@ -16,7 +16,7 @@ from matplotlib.patches import Patch
 from matplotlib.ticker import FuncFormatter, LogLocator, MultipleLocator, NullFormatter
 
 from decmesh.plots.drawing import INK, PALE, series_style
-from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
+from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.fall_rate import fall_rate, rate_text
 from decmesh.studies.figure_files import save_figure
@@ -38,12 +38,8 @@ def posture_figures(means: Sequence[PostureMean], folder: Path) -> list[Path]:
     paths = []
     for scenario, name in scenario_labels(mean.scenario for mean in means).items():
         bodies = [mean for mean in means if mean.scenario == scenario]
-        if not any(body.angles for body in bodies):
-            continue
-        stem = folder / f"posture-{name}"
-        with style.context(["default", STYLE]):
-            figure = posture_drawing(bodies, name)
-            paths += save_figure(figure, stem)
+        if any(body.angles for body in bodies):
+            paths += save_figure(partial(posture_drawing, bodies, name), folder / f"posture-{name}")
     return paths
 
 

@@ -4,13 +4,13 @@ As in `decmesh.plots.figures`, the same results give a byte-identical file.
 """
 
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 
-from matplotlib import style
 from matplotlib.figure import Figure
 
 from decmesh.plots.drawing import PALE, series_style
-from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
+from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.figure_files import save_figure
 from decmesh.studies.labels import scenario_labels
@@ -28,9 +28,7 @@ def raised_cosine_figures(results: Sequence[StepResult], folder: Path) -> list[P
     for scenario, name in scenario_labels(result.case.scenario for result in results).items():
         runs = [result for result in results if result.case.scenario == scenario]
         stem = folder / f"raised-cosine-{name}"
-        with style.context(["default", STYLE]):
-            figure = raised_cosine_drawing(runs, name)
-            paths += save_figure(figure, stem)
+        paths += save_figure(partial(raised_cosine_drawing, runs, name), stem)
     return paths
 
 

@@ -12,11 +12,9 @@ runs, include a fall, lack an outage or are lower bounds have the same marks as 
 
 from collections.abc import Sequence
 from math import ceil, inf, isfinite, isnan, nan
-from pathlib import Path
 from statistics import fmean, median
 from typing import Any
 
-from matplotlib import style
 from matplotlib.axes import Axes
 from matplotlib.backends.backend_agg import RendererAgg
 from matplotlib.figure import Figure
@@ -41,12 +39,11 @@ from decmesh.plots.text_size import drawable, folded, legend_columns, legend_row
 from decmesh.scenario.requirements import Requirement
 from decmesh.studies.fall_rate import FALLEN, LEFT_OUT, FallRate
 from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
-from decmesh.studies.figure_files import save_figure
 from decmesh.studies.study.groups import StudyGroup, group_of, grouped, is_lower_bound, is_valid
 from decmesh.studies.study.intervals import mean_interval
 from decmesh.studies.study.key_scale import KeyScale
 from decmesh.studies.study.outages import misses_outage
-from decmesh.studies.study.repeats import SEED
+from decmesh.studies.study.repeats import SEED, runs_by_point
 from decmesh.studies.study.requirements import results_in
 from decmesh.studies.study.table import LOWER_BOUND, MISSED_OUTAGE, marks
 from decmesh.studies.study.task import Row
@@ -93,29 +90,6 @@ MARKS = {
 }
 
 
-def study_figure(
-    rows: Sequence[Row],
-    keys: Sequence[str],
-    measured: Sequence[str],
-    stem: Path,
-    *,
-    sampled: bool,
-    scenario: str = "",
-    varied: Sequence[str] = (),
-) -> list[Path]:
-    """Draw all panels and return the files written. Raises OSError.
-
-    `keys` is empty if only the seed varies. `sampled` indicates that the values were sampled
-    instead of forming a grid. `scenario` is the name in the caption.
-    `varied` has all varied keys, including those that change together with one of `keys`.
-    """
-    with style.context(["default", STYLE]):
-        drawing = study_drawing(
-            rows, keys, measured, sampled=sampled, scenario=scenario, varied=varied
-        )
-        return save_figure(drawing, stem)
-
-
 def study_drawing(
     rows: Sequence[Row],
     keys: Sequence[str],
@@ -125,7 +99,12 @@ def study_drawing(
     scenario: str = "",
     varied: Sequence[str] = (),
 ) -> Figure:
-    """Draw all panels. The caller must have activated the plot style."""
+    """Draw all panels. The caller must have activated the plot style.
+
+    `keys` is empty if only the seed varies. `sampled` indicates that the values were sampled
+    instead of forming a grid. `scenario` is the name in the caption.
+    `varied` has all varied keys, including those that change together with one of `keys`.
+    """
     if FALLS not in measured and any(row["ending"] == FELL for row in rows):
         measured = [*measured, FALLS]
     changing = [key for key in varied if len({row[key] for row in rows}) > 1]
@@ -134,7 +113,7 @@ def study_drawing(
     named = {key for scale in scales[:COLUMNS_MAX] for key in (scale.key, *scale.joined)}
     unnamed = [key for key in changing if key not in named]
     note = f"Also varied: {drawable(', '.join(unnamed))}." if unnamed else ""
-    points = _points(rows, keys)
+    points = runs_by_point(rows, keys)
     seeds = max(map(len, points))
     if sampled or len(keys) not in (1, 2):  # One key is the axis, and a second one gives the lines.
         figure = _scatter_figure(rows, scales, measured, points if seeds > 1 else [])
@@ -170,14 +149,6 @@ def _grow_for_x_labels(figure: Figure) -> None:
     assert grid is not None
     extra_in = max(0.0, height / figure.dpi - X_LABELS_IN)
     figure.set_figheight(figure.get_figheight() + grid.nrows * extra_in)
-
-
-def _points(rows: Sequence[Row], keys: Sequence[str]) -> list[list[Row]]:
-    """Return the runs of each point. A run that was requested twice is still one sample."""
-    points: dict[tuple[Any, ...], dict[Any, Row]] = {}
-    for row in rows:
-        points.setdefault(tuple(row[key] for key in keys), {})[row.get(SEED)] = row
-    return [[*runs.values()] for runs in points.values()]
 
 
 def _line_figure(
@@ -303,7 +274,9 @@ def _drawn_fall_rate(group: StudyGroup) -> FallRate | None:
 def _line(axes: Axes, x: KeyScale, rows: Sequence[Row], name: str, **line_style: Any) -> None:
     """Draw the seeds, the mean and its interval at each value. A missing mean breaks the line."""
     places, means = [], []
-    for runs, group in zip(_points(rows, [x.key]), grouped(rows, [x.key], [name]), strict=True):
+    for runs, group in zip(
+        runs_by_point(rows, [x.key]), grouped(rows, [x.key], [name]), strict=True
+    ):
         place, spread = x.at(group.values[x.key]), group.spreads[name]
         places.append(place)
         means.append(spread.mean if spread else nan)

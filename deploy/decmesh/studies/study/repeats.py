@@ -39,5 +39,15 @@ def counted_once(runs: Sequence[dict[str, Any]]) -> Sequence[dict[str, Any]]:
     return [run for run in runs if not is_repeat(run)] or runs[:1]
 
 
+def runs_by_point(
+    rows: Iterable[dict[str, Any]], keys: Sequence[str]
+) -> list[list[dict[str, Any]]]:
+    """Return the runs of each point. A run that was requested twice is still one sample."""
+    points: dict[tuple[Any, ...], dict[Any, dict[str, Any]]] = {}
+    for row in rows:
+        points.setdefault(tuple(row[key] for key in keys), {})[row.get(SEED)] = row
+    return [[*runs.values()] for runs in points.values()]
+
+
 def _without_seed(values: dict[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in values.items() if key not in (SEED, DIGEST)}

@@ -12,9 +12,10 @@ from rich.console import Console
 
 from decmesh.plots.figures import STYLE
 from decmesh.scenario.ticks import whole_ticks
-from decmesh.studies.election_period.figure import te_drawing, te_figure
+from decmesh.studies.election_period.figure import te_drawing
 from decmesh.studies.election_period.run import PERIOD, periods_s, points
 from decmesh.studies.election_period.table import te_table
+from decmesh.studies.figure_files import save_figure
 from decmesh.studies.study.requirements import EVIDENCE
 from decmesh.studies.study.run import SCENARIO_RUNS, Study
 from decmesh.studies.study.task import Row
@@ -27,6 +28,10 @@ from tests.decmesh.studies.study.pole import SerialPool
 
 SHORT = ("run.duration_s=0.3",)
 VALUES = (0.02, 0.05, 0.1)
+
+
+def te_figure(rows, default_s, stem):
+    return save_figure(lambda: te_drawing(rows, default_s), stem)
 
 
 @pytest.fixture(scope="module")

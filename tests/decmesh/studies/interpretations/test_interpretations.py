@@ -15,6 +15,7 @@ from rich.console import Console
 import decmesh.studies.interpretations.run as studies
 from decmesh.recording.posture import com_m
 from decmesh.scenario.load import load
+from decmesh.studies.figure_files import save_figure
 from decmesh.studies.interpretations.catalogue import (
     EQUATION,
     INITIAL_GUESSES,
@@ -24,7 +25,7 @@ from decmesh.studies.interpretations.catalogue import (
     interpretations,
     sway_deg,
 )
-from decmesh.studies.interpretations.figure import interpretations_figure
+from decmesh.studies.interpretations.figure import interpretations_drawing
 from decmesh.studies.interpretations.run import (
     BUILT_IN,
     InterpretationResult,
@@ -206,7 +207,9 @@ def test_outputs_have_a_row_for_each_interpretation(tmp_path: Path) -> None:
     assert [row["reading"] for row in rows] == names
     assert rows[0]["distributed_KNEE_rise_s"] == "0.31"
     assert rows[0]["settings"].startswith("election.period_s=0.1 board.0.initial_deg=-4 ")
-    paths = [interpretations_figure(results, tmp_path / stem) for stem in "ab"]
+    paths = [
+        save_figure(lambda: interpretations_drawing(results), tmp_path / stem) for stem in "ab"
+    ]
     assert [path.name for path in paths[0]] == ["a.svg", "a.png"]
     for first, second in zip(*paths, strict=True):
         assert first.read_bytes() == second.read_bytes()

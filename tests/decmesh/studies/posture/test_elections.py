@@ -8,12 +8,13 @@ import pytest
 from rich.console import Console
 
 from decmesh.scenario.load import load
+from decmesh.studies.figure_files import save_figure
 from decmesh.studies.posture.elections import (
     compare_with_original,
     grid,
     write_csv,
 )
-from decmesh.studies.posture.elections_figure import elections_figure
+from decmesh.studies.posture.elections_figure import elections_drawing
 from decmesh.studies.posture.elections_table import elections_table
 from decmesh.studies.posture.excitation import excitation
 from decmesh.studies.posture.frequency_response import BANDS, FrequencyResponse, centres_hz
@@ -92,6 +93,6 @@ def test_table_csv_and_figure_show_all_rows(tmp_path: Path) -> None:
         written = list(csv.DictReader(file))
     assert len(written) == len(rows)
     assert [float(line["apart_mean"]) for line in written] == [1.0] * len(rows)
-    paths = [elections_figure(rows, tmp_path / name) for name in ("a", "b")]
+    paths = [save_figure(lambda: elections_drawing(rows), tmp_path / name) for name in ("a", "b")]
     for first, second in zip(*paths, strict=True):
         assert first.read_bytes() == second.read_bytes()
