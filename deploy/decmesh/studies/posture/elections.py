@@ -143,7 +143,7 @@ def _compare_group(
     measured = [run.angles[angle] for run in runs if run.angles]
     baseline, baseline_sway = original.angles[angle]
     size = np.linalg.norm(baseline.response)
-    case, failed = runs[0].case, sum(run.failure is not None for run in runs)
+    case, failed = runs[0].case, sum(run.status.failure is not None for run in runs)
     assert case.period_s is not None, "it is of a run with elections"
     return ElectionSway(
         period_s=case.period_s,

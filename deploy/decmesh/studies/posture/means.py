@@ -65,7 +65,7 @@ def means(results: Iterable[PostureResult], likeness: HumanLikeness) -> Iterator
         paths = [run.path_mm_s for run in measured if run.path_mm_s is not None]
         scores = [score for run in measured if (score := run.score(likeness)) is not None]
         names = measured[0].angles if measured else ()
-        failed = sum(run.failure is not None for run in runs)
+        failed = sum(run.status.failure is not None for run in runs)
         yield PostureMean(
             scenario=scenario,
             body=body,

@@ -51,7 +51,7 @@ class StepResult(NamedTuple):
 
     case: PostureCase
     motion: SupportMotion
-    ending: str
+    status: RunStatus
     times_s: Floats
     """Times of the 100 Hz samples since the support started to move, (S,)."""
     support: Floats
@@ -61,13 +61,6 @@ class StepResult(NamedTuple):
     response: StepResponse | None
     """The step-response indices, or None if the body fell or follows its support."""
     state_sha256: str
-    verdicts: str | None = None
-    failure: str | None = None
-
-    @property
-    def status(self) -> RunStatus:
-        """The ending, the kinds of verdicts and the error."""
-        return RunStatus(self.ending, self.verdicts, self.failure)
 
 
 def grid(
@@ -119,14 +112,12 @@ def analyse_run(case: PostureCase, run: Trajectory) -> StepResult:
     return StepResult(
         case=case,
         motion=motion,
-        ending=status.ending,
+        status=status,
         times_s=times_s,
         support=support,
         output=output,
         response=response,
         state_sha256=run.state_sha256,
-        verdicts=status.verdicts,
-        failure=status.failure,
     )
 
 
@@ -145,7 +136,7 @@ def facts(result: StepResult) -> dict[str, Any]:
         "stimulus": result.motion.axis,
         "peak_to_peak": result.motion.size,
         "unit": result.motion.unit,
-        "ending": result.ending,
+        "ending": result.status.ending,
         **dict(zip(StepResponse._fields, values, strict=True)),
         "overshoot_percent": response and response.overshoot_percent,
         "state_sha256": result.state_sha256,

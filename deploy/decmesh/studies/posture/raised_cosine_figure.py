@@ -57,4 +57,4 @@ def _label_suffix(run: StepResult) -> str:
     """Return a label suffix that explains why a body has no step-response indices."""
     if run.response:
         return ""
-    return " (follows the support)" if run.ending == COMPLETE else f" ({run.ending})"
+    return " (follows the support)" if run.status.ending == COMPLETE else f" ({run.status.ending})"

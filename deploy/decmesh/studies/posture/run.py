@@ -72,20 +72,13 @@ class PostureResult(NamedTuple):
     excitation: Excitation
     cycles: int
     """The number of evaluated cycles."""
-    ending: str
+    status: RunStatus
     ended_s: float
     angles: dict[str, AngleResult]
     """The results by angle name; empty if the body fell."""
     path_mm_s: float | None
     """Path length of the centre of mass per second, relative to the lowest joint."""
     state_sha256: str
-    verdicts: str | None = None
-    failure: str | None = None
-
-    @property
-    def status(self) -> RunStatus:
-        """The ending, the kinds of verdicts and the error."""
-        return RunStatus(self.ending, self.verdicts, self.failure)
 
     def score(self, likeness: HumanLikeness) -> float | None:
         """Return the human-likeness of the body sway, for tilts at COMTEST's frequencies."""
@@ -174,13 +167,11 @@ def analyse_run(case: PostureCase, run: Trajectory) -> PostureResult:
         case=case,
         excitation=periodic,
         cycles=max(0, cycles - 1),
-        ending=status.ending,
+        status=status,
         ended_s=analysis.ended_s,
         angles=angles,
         path_mm_s=path,
         state_sha256=run.state_sha256,
-        verdicts=status.verdicts,
-        failure=status.failure,
     )
 
 
@@ -258,8 +249,8 @@ def _response_rows(result: PostureResult) -> Iterator[dict[str, Any]]:
 
 
 def _sway_row(result: PostureResult, likeness: HumanLikeness) -> dict[str, Any]:
-    row = {**_identifying_columns(result), "cycles": result.cycles, "ending": result.ending}
-    row["ended_s"] = result.ended_s
+    row = {**_identifying_columns(result), "cycles": result.cycles}
+    row |= {"ending": result.status.ending, "ended_s": result.ended_s}
     for angle in (BODY_SWAY, TRUNK):
         angle_result = result.angles.get(angle)
         values = angle_result.sway if angle_result else (None,) * len(Sway._fields)

@@ -20,6 +20,7 @@ from decmesh.studies.posture.excitation import excitation
 from decmesh.studies.posture.frequency_response import BANDS, FrequencyResponse, centres_hz
 from decmesh.studies.posture.run import BODY_SWAY, ORIGINAL, TRUNK, AngleResult, PostureResult
 from decmesh.studies.posture.sway import Sway
+from decmesh.studies.run_status import RunStatus
 from protocol.robot.scenario import ScenarioError
 
 SCENARIO = "translation"
@@ -40,7 +41,8 @@ def fake_results() -> list[PostureResult]:
         angle_result = AngleResult(response, Sway(gain, 1.0, 1.0, 1.0))
         fell = case.loss > 0.0 and case.seed == 2
         angles = {} if fell else {BODY_SWAY: angle_result, TRUNK: angle_result}
-        results.append(PostureResult(case, periodic, 2, "complete", 36.0, angles, 1.0, "0" * 64))
+        status = RunStatus("complete", None)
+        results.append(PostureResult(case, periodic, 2, status, 36.0, angles, 1.0, "0" * 64))
     return results
 
 

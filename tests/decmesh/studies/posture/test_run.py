@@ -174,7 +174,7 @@ def static_gains(boards: tuple[BoardSettings, ...]) -> tuple[float, float]:
 
 @pytest.mark.slow
 def test_the_passive_body_has_no_warning(results: list[PostureResult]) -> None:
-    assert [result.verdicts for result in results if result.case.body == PASSIVE] == [""]
+    assert [result.status.verdicts for result in results if result.case.body == PASSIVE] == [""]
 
 
 def test_passive_body_matches_the_static_equilibrium() -> None:
