@@ -82,7 +82,7 @@ class EntryPoint(NamedTuple):
     needs_support_motion: bool = False
 
 
-# `accepts` and `warns` are the behaviour of release 0.6.0.
+# `accepts` is the behaviour of release 0.6.0.
 UNTESTED = "invalid-claim invalid-requirement"
 UNVALIDATED = f"{UNTESTED} unknown-key invalid-value"
 EMPTY, ALL_NOTES = "empty-requirement", " ".join(NOTES)
@@ -126,13 +126,8 @@ ENTRY_POINTS = {
     "decmesh.test": EntryPoint(lambda: decmesh.test(FILE), accepts="", warns="unused-key"),
     "decmesh.run": EntryPoint(lambda: decmesh.run(FILE), warns="unused-key"),
     "decmesh.Robot": EntryPoint(lambda: decmesh.Robot(FILE), warns="unused-key"),
-    "decmesh.stress": EntryPoint(
-        lambda: decmesh.stress(FILE), STRESS_RUNS, warns="unused-key invalid-claim"
-    ),
-    "decmesh.study": EntryPoint(
-        lambda: decmesh.study(FILE, {"run.seed": [1]}),
-        warns=f"unused-key invalid-claim {EMPTY}",
-    ),
+    "decmesh.stress": EntryPoint(lambda: decmesh.stress(FILE), STRESS_RUNS, warns="unused-key"),
+    "decmesh.study": EntryPoint(lambda: decmesh.study(FILE, {"run.seed": [1]}), warns="unused-key"),
     "decmesh.measure_consensus": EntryPoint(
         lambda: decmesh.measure_consensus(protocol=FILE), CONSENSUS_BOARDS, UNTESTED, ALL_NOTES
     ),

@@ -1,13 +1,9 @@
-"""The notes on a scenario in Python: as warnings where they have always been, else in the log.
-
-A new warning would stop a program that runs with `-W error`, so no caller may add a topic.
-"""
+"""The notes on a scenario in Python: as warnings or in the log, depending on their topic."""
 
 import logging
 import warnings
-from collections.abc import Container, Iterable
+from collections.abc import Iterable
 from inspect import currentframe
-from itertools import takewhile
 from pathlib import Path
 from traceback import walk_stack
 
@@ -21,10 +17,15 @@ WARNED = frozenset({Topic.INPUTS, Topic.KEYS})
 _LOGGER = logging.getLogger("decmesh")
 
 
-def show_notes(notes: Iterable[Note], warned: Container[Topic] = WARNED) -> None:
-    """Issue the notes on the `warned` topics as warnings, and log the others."""
+def is_warning(note: str) -> bool:
+    """Return whether a note is a Python warning instead of a line in the log."""
+    return isinstance(note, Note) and note.topic in WARNED
+
+
+def show_notes(notes: Iterable[Note]) -> None:
+    """Issue or log each note."""
     for note in notes:
-        (warn_at_call if note.topic in warned else log_note)(str(note))
+        (warn_at_call if is_warning(note) else log_note)(str(note))
 
 
 def log_note(note: str) -> None:
@@ -33,7 +34,14 @@ def log_note(note: str) -> None:
 
 
 def warn_at_call(note: str) -> None:
-    """Issue a warning at the user's call."""
+    """Issue a warning at the outermost call into this package."""
     files = (Path(frame.f_code.co_filename) for frame, _ in walk_stack(currentframe()))
-    package_files = takewhile(lambda file: file.parent == Path(__file__).parent, files)
-    warnings.warn(note, stacklevel=len(list(package_files)) + 1)
+    package = Path(__file__).parents[1]
+    level = max(i for i, file in enumerate(files) if file.is_relative_to(package)) + 2
+    warnings.warn(note, stacklevel=level)
+
+
+def warn(notes: Iterable[str]) -> None:
+    """Issue a command's notes as warnings, with arguments in place of its flags."""
+    for note in notes:
+        warn_at_call(with_arguments(note.removeprefix("warning: ")))

@@ -27,15 +27,11 @@ class Topic(Enum):
     """`[tolerate]`, where it is not applied."""
     INPUTS = auto()
     """Bodies, links and stimulus files whose effect may surprise."""
-    OVERRIDES = auto()
-    """Settings that an event replaces."""
-    REQUIREMENTS = auto()
-    """Requirements that every value meets."""
     EVIDENCE = auto()
-    """Faults that a run does not contain or check, or that the model causes itself."""
+    """Settings, requirements and faults that a run does not test, or that the model causes."""
 
 
-RUN_TOPICS = frozenset({Topic.INPUTS, Topic.OVERRIDES, Topic.REQUIREMENTS, Topic.EVIDENCE})
+RUN_TOPICS = frozenset({Topic.INPUTS, Topic.EVIDENCE})
 """The topics that depend on the resolved scenario, and so on each point of a sweep."""
 
 

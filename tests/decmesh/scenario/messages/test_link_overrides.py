@@ -44,8 +44,7 @@ def test_run_prints_the_note(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("_forked_workers")
-def test_a_study_gives_the_note_once():
+def test_a_study_gives_the_note_once(caplog):
     settings = {"event": [{"at_s": 0.01, "do": "heal", "link": "all"}], "run.duration_s": 0.3}
-    with pytest.warns(UserWarning, match=r"link\.loss applies from the start") as notes:
-        decmesh.study("paper", vary={"link.loss": [0, 0.5, 0.9]}, set=settings, workers=1)
-    assert len(notes) == 1
+    decmesh.study("paper", vary={"link.loss": [0, 0.5, 0.9]}, set=settings, workers=1)
+    assert caplog.text.count("link.loss applies from the start") == 1
