@@ -14,6 +14,7 @@ from typing import Annotated, Any
 import typer
 from rich.table import Table
 
+from decmesh.cli.options.quantities import as_bad_parameter
 from decmesh.cli.table_layout import fitted, natural_width
 from decmesh.failure import write_failure
 from decmesh.progress import PlainConsole, err
@@ -50,10 +51,8 @@ JsonOption = Annotated[bool, typer.Option("--json", help="Print only the result,
 
 def check_list_units(text: str, parse: Callable[[str], float], option: str) -> None:
     """Raise `typer.BadParameter` if a unit can apply to other values of a list."""
-    try:
+    with as_bad_parameter(ValueError, option=option):
         check_units(text, parse)
-    except ValueError as error:
-        raise typer.BadParameter(str(error), param_hint=option) from error
 
 
 def parse_numbers(

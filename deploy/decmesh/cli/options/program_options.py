@@ -11,6 +11,7 @@ from typing import Annotated, NoReturn
 
 import typer
 
+from decmesh.cli.options.quantities import as_bad_parameter
 from protocol.process import priority
 from protocol.process.interpreter import module_command
 
@@ -21,11 +22,9 @@ def checked_by(parse: Callable[[str], object]) -> Callable[[Text], Text]:
     """Return an option callback that validates a text with `parse` and keeps it as text."""
 
     def check(text: Text) -> Text:
-        try:
+        with as_bad_parameter(ArgumentTypeError, ValueError):
             if text is not None:
                 parse(text)
-        except (ArgumentTypeError, ValueError) as error:
-            raise typer.BadParameter(str(error)) from error
         return text
 
     return check

@@ -1,6 +1,7 @@
 """Times and shares as the values of options. Invalid text raises `typer.BadParameter`."""
 
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 
 import typer
 
@@ -8,12 +9,19 @@ from protocol.process.durations import seconds
 from protocol.process.shares import fraction
 
 
+@contextmanager
+def as_bad_parameter(*errors: type[Exception], option: str | None = None) -> Iterator[None]:
+    """Raise these errors as `typer.BadParameter` of an option, with their own message."""
+    try:
+        yield
+    except errors as error:
+        raise typer.BadParameter(str(error), param_hint=option) from error
+
+
 def parse_time(text: str, *, is_short: bool = False) -> float:
     """Parse 0.2 or 200ms into seconds; see `exact_seconds`."""
-    try:
+    with as_bad_parameter(ValueError):
         return seconds(text, is_short=is_short)
-    except ValueError as error:
-        raise typer.BadParameter(str(error)) from error
 
 
 def parse_share(text: str, name: str, option: str | None = None) -> float:
