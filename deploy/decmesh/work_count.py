@@ -67,11 +67,8 @@ _meter: ContextVar[TickMeter | None] = ContextVar("meter", default=None)
 @contextmanager
 def metered(meter: TickMeter | None) -> Iterator[None]:
     """Count the ticks of all simulations in this block, and in its forks."""
-    token = _meter.set(meter)
-    try:
+    with _meter.set(meter):
         yield
-    finally:
-        _meter.reset(token)
 
 
 def count_ticks(ticks: int) -> None:

@@ -62,9 +62,7 @@ def cable_losses(hosts: Hosts, cable: str, amount: str) -> list[CableLoss]:
 def parse_cable_losses(hosts: Hosts, settings: Sequence[str]) -> list[CableLoss]:
     """Resolve settings of the form `CABLE=LOSS`, or `LOSS` for all cables. Raises `FailedError`."""
     parts = (setting.rpartition("=") for setting in settings)
-    return [
-        loss for cable, _, amount in parts for loss in cable_losses(hosts, cable or ALL, amount)
-    ]
+    return [*cable_losses(hosts, cable or ALL, amount) for cable, _, amount in parts]
 
 
 def apply_losses(hosts: Hosts, losses: Sequence[CableLoss]) -> None:

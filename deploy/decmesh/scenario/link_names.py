@@ -95,11 +95,7 @@ def directed_pairs(
     parts = link.split("-")
     if set(parts) <= set(PITCH_JOINTS) and parts[1:] and _has_two_legs(joints):
         sided = ("-".join(f"{side}_{joint}" for joint in parts) for side in SIDES)
-        return tuple(
-            pair
-            for one in sided
-            for pair in directed_pairs(one, joints, adjacency, one_way=one_way)
-        )
+        return tuple(*directed_pairs(one, joints, adjacency, one_way=one_way) for one in sided)
     if len(parts) == 1:
         raise ResolutionError(
             f"link: invalid link {link!r}; expected two joints, e.g. {'-'.join(joints[:2])}"

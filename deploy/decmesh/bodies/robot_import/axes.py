@@ -188,9 +188,7 @@ def _toes(model: Any, data: Any, leg: Limb, frame: RobotAxes) -> float:
         return 0.0
     ankle = int(model.jnt_bodyid[joints[2]])
     foot = [body for body in leg.bodies if ankle in ancestors(model, body)]
-    points = [
-        point for body in foot for point in contact_points(model, data, body, frame.ahead, frame.up)
-    ]
+    points = [*contact_points(model, data, body, frame.ahead, frame.up) for body in foot]
     along_m = np.array(points or [data.subtree_com[ankle]]) @ frame.ahead
     bias_m = (along_m.min() + along_m.max()) / 2.0 - data.xanchor[joints[2]] @ frame.ahead
     return float(np.sign(bias_m)) if abs(bias_m) > TOE_BIAS * leg.reach_m else 0.0

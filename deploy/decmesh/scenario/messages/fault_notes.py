@@ -55,9 +55,7 @@ def unchecked_fault_notes(
     for joint in programs:
         board = scenario.joints.index(joint)
         states = {
-            link
-            for sender in scenario.adjacency[board]
-            for link in _link_states(scenario, commands, sender, board)
+            *_link_states(scenario, commands, sender, board) for sender in scenario.adjacency[board]
         }
         if scenario.realtime is not None and states - {PERFECT}:
             reason = "realtime mode cannot check that it does; a lockstep run can"

@@ -172,9 +172,7 @@ DEPARTURES = {
 
 def interpretations() -> list[Interpretation]:
     """Return all interpretations by number of departures, then the one without an integral."""
-    chosen = [
-        pick for size in range(len(DEPARTURES) + 1) for pick in combinations(DEPARTURES, size)
-    ]
+    chosen = [*combinations(DEPARTURES, size) for size in range(len(DEPARTURES) + 1)]
     no_integral = Interpretation(
         "no-integral", (), _ranges(bent=False)._replace(ki_per_s=NO_INTEGRAL)
     )

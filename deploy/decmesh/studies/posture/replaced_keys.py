@@ -28,12 +28,7 @@ def replaced_key_notes(
             for option in (option for option in case.settings if option not in settings):
                 key, _, text = option.partition("=")
                 used.setdefault(key, []).append(value_of(text))
-    stated = {
-        name
-        for path, tree in read_layers(source)
-        if path.parent != SCENARIOS
-        for name in _keys(tree)
-    }
+    stated = {*_keys(tree) for path, tree in read_layers(source) if path.parent != SCENARIOS}
     tree = read_scenario(source).tree
     replaced = [
         key
