@@ -1,9 +1,9 @@
 """Prints a board's log in the terminal, at a rate that cannot slow down the run."""
 
-import sys
 from collections.abc import Sequence
 
 from module_agent.firmware.board_log import PrintedLine
+from protocol.process.streams import to_stderr
 from protocol.wire.log import Log
 
 FIRST_LINES = 1000
@@ -30,24 +30,20 @@ class LogDisplay:
         for line in lines[self._previewed :]:
             self._count += 1
             if self._count == FIRST_LINES + 1:
-                _print(
+                to_stderr(
                     f"{self._joint}: showing only {LINES_PER_S} lines per simulated second from"
                     " here on; decmesh log prints all of a recording"
                 )
             if faulted or self._count <= FIRST_LINES or line.time_ns >= self._due_ns:
                 self._due_ns = line.time_ns + 1_000_000_000 // LINES_PER_S
-                _print(format_line(self._joint, line.time_ns / 1e9, line.text))
+                to_stderr(format_line(self._joint, line.time_ns / 1e9, line.text))
         self._previewed = max(0, self._previewed - len(lines))
 
     def preview(self, lines: Sequence[PrintedLine], tick_start_s: float | None) -> None:
         """Print the lines of an unfinished tick, or of the boot; `show` then skips them."""
         for offset_ns, text in lines[self._previewed :]:
             if tick_start_s is None:
-                _print(f"{self._joint}: [boot] {text}")
+                to_stderr(f"{self._joint}: [boot] {text}")
             else:
-                _print(format_line(self._joint, tick_start_s + offset_ns / 1e9, text))
+                to_stderr(format_line(self._joint, tick_start_s + offset_ns / 1e9, text))
         self._previewed = len(lines)
-
-
-def _print(line: str) -> None:
-    print(line, file=sys.stderr, flush=True)

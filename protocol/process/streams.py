@@ -176,6 +176,11 @@ def _in_ascii(error: UnicodeError) -> tuple[str | bytes, int]:
     return "".join(_IN_ASCII.get(each, "?") for each in characters), error.end
 
 
+def to_stderr(line: str) -> None:
+    """Print a line to standard error."""
+    print(line, file=sys.stderr, flush=True)
+
+
 def is_discarded(stream: TextIO) -> bool:
     """Return whether a guarded stream discards its output, as after `| head` has ended."""
     outlet = getattr(getattr(stream, "buffer", None), "raw", None)

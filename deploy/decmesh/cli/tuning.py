@@ -11,10 +11,11 @@ from tempfile import TemporaryDirectory
 from textwrap import wrap
 from typing import Any, NamedTuple
 
+import typer
 from rich import box
 from rich.table import Table
 
-from decmesh.cli.terminal import log, out, print_table
+from decmesh.cli.terminal import log, out, print_json, print_table
 from decmesh.failure import writing
 from decmesh.isolation.allocator import retain_freed_memory
 from decmesh.isolation.machine import usable_cores
@@ -160,10 +161,10 @@ def tuning_comment(result: TuningResult) -> str:
 def print_tuning(result: TuningResult) -> None:
     """Print the changed gains and the costs."""
     for line in _case_lines(result):
-        _print(line)
+        out.print_line(line)
     tried = f"{result.candidates} candidates"
     if not result.changes:
-        _print(
+        out.print_line(
             f"The gains are unchanged ({_format_cost(result.cost)}): none of {tried} did better."
         )
         return
@@ -171,7 +172,7 @@ def print_tuning(result: TuningResult) -> None:
     for gain, value in result.changes:
         table.add_row(gain.joint, gain.key, f"{gain.start:g}", f"{value:g}")
     print_table(table)
-    _print(
+    out.print_line(
         f"Before: {_format_cost(result.initial_cost)}."
         f" Best of {tried}: {_format_cost(result.cost)}."
     )
@@ -180,11 +181,25 @@ def print_tuning(result: TuningResult) -> None:
 def print_written(file: Path, verdicts: Verdicts, *, was_tuned: bool) -> None:
     """Print the verdicts on a new scenario file, and the command to run next."""
     for line in _verdict_lines(verdicts):
-        _print(line)
+        out.print_line(line)
     if was_tuned and verdicts.written.status == "fail" and not verdicts.two_legs:
-        _print(BEYOND_GAINS)
+        out.print_line(BEYOND_GAINS)
     command = "run" if verdicts.written.stands else "check" if was_tuned else "tune"
-    _print(f"Wrote {file}. Next: decmesh {command} {quote_path(file)}")
+    out.print_line(f"Wrote {file}. Next: decmesh {command} {quote_path(file)}")
+
+
+def report_written(
+    file: Path, facts: dict[str, Any] | None, result: TuningResult | None, verdicts: Verdicts
+) -> None:
+    """Print the verdicts on a written file, as JSON if there are `facts`, and set the exit code."""
+    if facts is not None:
+        tuning_json = None if result is None else tuning_facts(result)
+        print_json({"scenario": file, **facts, "tuning": tuning_json, **verdicts.facts()})
+    else:
+        if result is not None:
+            print_tuning(result)
+        print_written(file, verdicts, was_tuned=result is not None)
+    raise typer.Exit(verdicts.exit_code)
 
 
 def _case_lines(result: TuningResult) -> list[str]:
@@ -236,7 +251,3 @@ def _format_cost(cost: float) -> str:
     return (
         "unstable" if cost >= UNSTABLE else "falls or fails" if cost >= FELL else f"cost {cost:.3g}"
     )
-
-
-def _print(line: str) -> None:
-    out.print(line, markup=False, highlight=False, soft_wrap=True)
