@@ -7,10 +7,12 @@ This is an ordinary study (`decmesh.studies.study`) with its own table and figur
 """
 
 from collections.abc import Sequence
+from functools import partial
 from math import floor, log10
 
 from decmesh.scenario.load import load
 from decmesh.scenario.ticks import whole_ticks
+from decmesh.studies.all_errors import load_all
 from decmesh.studies.study.design import Point
 from decmesh.studies.study.task import Row
 from protocol.process.durations import seconds
@@ -57,14 +59,8 @@ def points(values_s: Sequence[float], settings: Sequence[str]) -> list[Point]:
             f"{len(values_s)} values of T_e are too many; give at most {VALUES_MAX}"
         )
     runs = [{"election.enabled": "false"}, *({PERIOD: str(value_s)} for value_s in values_s)]
-    errors: dict[str, None] = {}
-    for point in runs:
-        try:
-            load(SCENARIO, [*settings, *(f"{key}={value}" for key, value in point.items())])
-        except ScenarioError as error:
-            errors |= dict.fromkeys(str(error).splitlines())
-    if errors:
-        raise ScenarioError("\n".join(errors))
+    options = ([*settings, *(f"{key}={value}" for key, value in run.items())] for run in runs)
+    load_all(partial(load, SCENARIO), options)
     return runs
 
 

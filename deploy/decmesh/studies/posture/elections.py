@@ -14,6 +14,7 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.scenario.load import load
+from decmesh.studies.all_errors import load_all
 from decmesh.studies.fall_rate import FallRate, fall_rate
 from decmesh.studies.posture.excitation import MotionRequest, settings_of
 from decmesh.studies.posture.run import (
@@ -24,10 +25,8 @@ from decmesh.studies.posture.run import (
     PostureCase,
     PostureResult,
 )
-from decmesh.studies.study.design import Point
 from decmesh.studies.study.overlaps import SettingOrder
 from decmesh.tabular.csv_file import write_csv_rows
-from protocol.robot.scenario import ScenarioError
 
 CSV = "elections.csv"
 
@@ -80,31 +79,23 @@ def grid(
     """Return the original's case, then every T_e with every loss. Raises `ScenarioError`."""
     common = settings_of(scenario, settings, MotionRequest(cycles))
     order, first_seed = SettingOrder(scenario, common), load(scenario, common).run.seed
-    cases: list[PostureCase] = []
-    errors: dict[str, None] = {}
 
-    def add(
-        body: str, seed: int, overrides: Point, period_s: float | None = None, loss: float = 0.0
-    ) -> None:
-        changes = tuple(order.for_point(overrides))
-        try:
-            resolved = load(scenario, list(changes))
-        except ScenarioError as error:
-            errors.update(dict.fromkeys(str(error).splitlines()))
-        else:
-            cases.append(PostureCase(scenario, body, seed, changes, resolved, period_s, loss))
-
-    add(ORIGINAL, first_seed, {"election.enabled": "false"})
-    for period_s, loss in product(periods_s, losses):
-        for seed in range(first_seed, first_seed + (seeds if loss else 1)):
+    def case_of(run: tuple[str, int, float | None, float]) -> PostureCase:
+        body, seed, period_s, loss = run
+        point = {"election.enabled": "false" if body == ORIGINAL else "true"}
+        if body != ORIGINAL:
             overrides = {"election.period_s": period_s, "link.loss": loss, "run.seed": seed}
-            point = {"election.enabled": "true"} | {
-                key: str(value) for key, value in overrides.items()
-            }
-            add(DISTRIBUTED, seed, point, period_s, loss)
-    if errors:
-        raise ScenarioError("\n".join(errors))
-    return cases
+            point |= {key: str(value) for key, value in overrides.items()}
+        changes = tuple(order.for_point(point))
+        resolved = load(scenario, list(changes))
+        return PostureCase(scenario, body, seed, changes, resolved, period_s, loss)
+
+    elected = (
+        (DISTRIBUTED, seed, period_s, loss)
+        for period_s, loss in product(periods_s, losses)
+        for seed in range(first_seed, first_seed + (seeds if loss else 1))
+    )
+    return load_all(case_of, [(ORIGINAL, first_seed, None, 0.0), *elected])
 
 
 def compare_with_original(results: Iterable[PostureResult]) -> list[ElectionSway]:

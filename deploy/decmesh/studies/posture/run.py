@@ -22,6 +22,7 @@ from decmesh.recording.changing_body import measure_body
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.scenario.load import load
+from decmesh.studies.all_errors import load_all
 from decmesh.studies.posture.excitation import (
     Excitation,
     MotionRequest,
@@ -116,16 +117,7 @@ def collect_cases(
     scenarios: Sequence[str], cases: Callable[[str], Iterable[PostureCase]]
 ) -> list[PostureCase]:
     """Concatenate the cases of several scenarios. Raises `ScenarioError` with all errors."""
-    all_cases: list[PostureCase] = []
-    errors: dict[str, None] = {}
-    for scenario in dict.fromkeys(scenarios):
-        try:
-            all_cases += cases(scenario)
-        except ScenarioError as error:
-            errors |= dict.fromkeys(str(error).splitlines())
-    if errors:
-        raise ScenarioError("\n".join(errors))
-    return all_cases
+    return [*each for each in load_all(lambda name: [*cases(name)], dict.fromkeys(scenarios))]
 
 
 def body_cases(scenario: str, common: Sequence[str], seed_offset: int) -> Iterator[PostureCase]:
