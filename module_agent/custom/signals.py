@@ -57,8 +57,5 @@ def running_tick(signals: SignalBuffer | None, given_tick: int) -> int:
 def new_signals(config: BoardConfig, incarnation: int) -> Iterator[SignalBuffer | None]:
     """Give the custom code that is built in the context a new buffer; None if there is none."""
     buffer = SignalBuffer(incarnation, config.ticks_per_period) if config.can_record else None
-    token = CURRENT_SIGNALS.set(buffer)
-    try:
+    with CURRENT_SIGNALS.set(buffer):
         yield buffer
-    finally:
-        CURRENT_SIGNALS.reset(token)

@@ -73,11 +73,8 @@ class GdbServer:
         if config.joint != self.joint:
             return build_board(config, run_id, incarnation, custom=custom)
         self._tick, self._waits_at_reset = None, incarnation == 1 and not self._listens
-        token = ATTACH_DEBUGGER.set(self._attach)
-        try:
+        with ATTACH_DEBUGGER.set(self._attach):
             return build_board(config, run_id, incarnation, custom=custom)
-        finally:
-            ATTACH_DEBUGGER.reset(token)
 
     def before_tick(self, tick: int) -> None:
         """Halt if a GDB is connecting, or if the connected one interrupts."""

@@ -24,10 +24,7 @@ def passed_to_children(assignments: Sequence[Assignment]) -> Iterator[set[str]]:
     with TemporaryDirectory(prefix="decmesh-") as folder:
         file = Path(folder, "assignments")
         file.write_bytes(msgspec.msgpack.encode(assignments))
-        token = CHILD_VARIABLES.set(((FILE_VARIABLE, str(file)),))
-        try:
+        with CHILD_VARIABLES.set(((FILE_VARIABLE, str(file)),)):
             yield changed
-        finally:
-            CHILD_VARIABLES.reset(token)
         if (report := file.with_suffix(CHANGED_SUFFIX)).exists():
             changed.update(report.read_text(encoding="utf-8").splitlines())
