@@ -127,7 +127,9 @@ ENTRY_POINTS = {
     "decmesh.run": EntryPoint(lambda: decmesh.run(FILE), warns="unused-key"),
     "decmesh.Robot": EntryPoint(lambda: decmesh.Robot(FILE), warns="unused-key"),
     "decmesh.stress": EntryPoint(lambda: decmesh.stress(FILE), STRESS_RUNS, warns="unused-key"),
-    "decmesh.study": EntryPoint(lambda: decmesh.study(FILE, {"run.seed": [1]}), warns="unused-key"),
+    "decmesh.study": EntryPoint(
+        lambda: decmesh.study(FILE, {"run.seed": [1]}), warns="unused-key invalid-claim"
+    ),
     "decmesh.measure_consensus": EntryPoint(
         lambda: decmesh.measure_consensus(protocol=FILE), CONSENSUS_BOARDS, UNTESTED, ALL_NOTES
     ),
