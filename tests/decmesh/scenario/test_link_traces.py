@@ -208,10 +208,10 @@ def test_merging_keeps_the_longest_delay_and_is_idempotent(seed: int) -> None:
     random = Random(seed)
     times_s = [0.0, *sorted(random.uniform(0, 0.2) for _ in range(60))]
     samples = [Sample(at, random.randrange(32), random.choice([0, 0, 0.5])) for at in times_s]
-    steps, _ = trace_steps(Trace(tuple(samples)), 300, LinkTiming(1.0), 4)
+    steps, _ = trace_steps(Trace(tuple(samples)), 300, LinkTiming(1.0), 1)
     assert max(state.delay_ticks for _, state in steps) == max(each.delay_ms for each in samples)
     rows = [[tick / 1e3, state.delay_ticks, state.loss] for tick, state in steps]
-    assert trace_steps(read_trace(rows), 300, LinkTiming(1.0), 4)[0] == steps
+    assert trace_steps(read_trace(rows), 300, LinkTiming(1.0), 1)[0] == steps
 
 
 def test_a_path_is_relative_to_the_file_that_contains_it() -> None:

@@ -8,13 +8,7 @@ from decmesh.scenario.link_names import named_pairs
 from decmesh.scenario.schema.event_tables import InitialLinkFaultTable
 from decmesh.scenario.traces.replays import replays
 from decmesh.scenario.traces.samples import Trace
-from decmesh.scenario.traces.steps import (
-    Step,
-    distance_ticks_of,
-    merged_steps,
-    sample_state,
-    state_lengths,
-)
+from decmesh.scenario.traces.steps import Step, merged_steps, sample_state, state_lengths
 from protocol.robot.network import Link
 from protocol.robot.scenario import Scenario
 
@@ -40,7 +34,7 @@ def loop_of(trace: Trace, timing: LinkTiming, traces: int = 1) -> Loop:
     """Convert a trace that repeats, and is one of a robot's `traces`. Raises `ResolutionError`."""
     assert trace.duration_s
     ticks = max(round(1e3 * trace.duration_s / timing.tick_ms), 1)
-    steps = merged_steps(trace, ticks, timing, distance_ticks_of(traces))
+    steps = merged_steps(trace, ticks, timing, traces)
     lost = sum(sample.loss for sample in trace.samples)
     late = sum(sample_state(sample, timing).loss - sample.loss for sample in trace.samples)
     return Loop(ticks, tuple(s for s in steps if s.tick < ticks), len(trace.samples), late > lost)

@@ -19,10 +19,9 @@ from math import floor
 from typing import NamedTuple
 
 from decmesh.scenario.link_delays import LinkTiming
-from decmesh.scenario.traces.files import FILES_CACHED
 from decmesh.scenario.traces.gaps import INTERVALS_MIN
 from decmesh.scenario.traces.samples import Sample, Trace
-from decmesh.scenario.traces.steps import RUNS_CACHED, is_short, sample_state, whole_ticks_s
+from decmesh.scenario.traces.steps import RUNS_CACHED, SHORT_TRACE_S, sample_state, whole_ticks_s
 
 WINDOW_S, WINDOW_SAMPLES = 1.0, 20
 OUTAGE_FACTOR, OUTAGE_MARGIN_S = 2.0, 0.025
@@ -55,7 +54,6 @@ class UnusedPart(NamedTuple):
     """Whether it makes the run inconclusive."""
 
 
-@lru_cache(maxsize=FILES_CACHED)
 @lru_cache(maxsize=RUNS_CACHED)
 def untested_part(
     trace: Trace,
@@ -99,11 +97,11 @@ def untested_part(
     if not omitted:
         return None
     worst, is_decisive = max(omitted), True
-    if is_short(end_s, tick_ms) and (trace.duration_s or not start_s):
+    if end_s <= SHORT_TRACE_S and (trace.duration_s or not start_s):
         fix = f"run.duration_s={whole_ticks_s(end_s, tick_ms):.9g}"
     else:
         first_s, needed_s = _run_around([*omitted, *covered], run_s)
-        if not is_short(needed_s, tick_ms):
+        if needed_s > SHORT_TRACE_S:
             first_s, needed_s = _run_around([worst], run_s)
             is_decisive = worst == max([worst, *covered])
         longer = f" and run.duration_s={whole_ticks_s(needed_s, tick_ms):.9g}"
