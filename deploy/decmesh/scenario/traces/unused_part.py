@@ -15,7 +15,7 @@ from bisect import bisect
 from collections.abc import Sequence
 from functools import lru_cache
 from itertools import accumulate, groupby, pairwise
-from math import floor
+from math import floor, inf
 from typing import NamedTuple
 
 from decmesh.scenario.link_delays import LinkTiming
@@ -35,6 +35,8 @@ STRETCH_S = 9.0
 class _Peak(NamedTuple):
     value: float
     start_s: float
+    onset_s: float
+    """The first time in its window at which the link is that bad."""
 
 
 class _Part(NamedTuple):
@@ -44,6 +46,7 @@ class _Part(NamedTuple):
     start_s: float
     end_s: float
     name: str
+    onset_s: float
 
 
 class UnusedPart(NamedTuple):
@@ -89,7 +92,7 @@ def untested_part(
     ):
         span_s = peak.start_s, peak.start_s + max(window_s, outage.value)
         staleness = _staleness(trace.samples, end_s, span_s, timing)
-        part = _Part(staleness, peak.start_s, peak.start_s + length_s, name)
+        part = _Part(staleness, peak.start_s, peak.start_s + length_s, name, peak.onset_s)
         if peak.value > factor * in_run.value + margin:
             omitted.append(part)
         elif start_s is not None and peak.value > margin >= 10 * (peak.value - in_run.value):
@@ -106,9 +109,11 @@ def untested_part(
             is_decisive = worst == max([worst, *covered])
         longer = f" and run.duration_s={whole_ticks_s(needed_s, tick_ms):.9g}"
         fix = f"{start_key}={first_s:.9g}{longer * (needed_s > run_s)}"
+    from_s = start_s or 0.0
+    has_begun = round(worst.onset_s - from_s, 9) % (trace.duration_s or inf) < run_s
     text = (
-        f"its {worst.name} from {worst.start_s:.6g} s was not tested, because the run covers"
-        f" {start_s or 0.0:.9g} s to {(start_s or 0.0) + run_s:.9g} s; set {fix}"
+        f"its {worst.name} from {worst.onset_s:.6g} s was not tested{' to its end' * has_begun},"
+        f" because the run covers {from_s:.9g} s to {from_s + run_s:.9g} s; set {fix}"
     )
     return UnusedPart(text, is_decisive)
 
@@ -148,11 +153,12 @@ def _peaks(
     """Return the longest outage, and the highest mean loss and mean delay of a window."""
     times_s = [*(sample.time_s for sample in samples), end_s]
     states = [sample_state(sample, timing) for sample in samples]
-    outage, first = _Peak(0.0, 0.0), 0
+    outage, first = _Peak(0.0, 0.0, 0.0), 0
     for is_down, alike in groupby(state.loss == 1.0 for state in states):
         end = first + len(list(alike))
         if is_down:
-            outage = max(outage, _Peak(times_s[end] - times_s[first], times_s[first]))
+            start_s = times_s[first]
+            outage = max(outage, _Peak(times_s[end] - start_s, start_s, start_s))
         first = end
     # An outage keeps the previous delay, so that it does not lower the mean.
     held = next((state.delay_ticks for state in states if state.loss < 1.0), 0.0)
@@ -170,9 +176,10 @@ def _highest_mean(times_s: Sequence[float], values: Sequence[float], window_s: f
         i = bisect(times_s, time_s, 1, len(values)) - 1
         return areas[i] + values[i] * (time_s - times_s[i])
 
-    def window(time_s: float) -> _Peak:
-        start_s = min(time_s, times_s[-1] - window_s)
-        area = integral(start_s + window_s) - integral(start_s)
-        return _Peak(round(area / window_s, 6), start_s)
+    def mean(start_s: float) -> float:
+        return round((integral(start_s + window_s) - integral(start_s)) / window_s, 6)
 
-    return max(map(window, times_s), key=lambda peak: peak.value)
+    start_s = max((min(time_s, times_s[-1] - window_s) for time_s in times_s), key=mean)
+    peak, later = mean(start_s), range(bisect(times_s, start_s, 1, len(values)) - 1, len(values))
+    onset_s = next((times_s[i] for i in later if round(values[i], 6) >= peak), start_s)
+    return _Peak(peak, start_s, onset_s)
