@@ -212,6 +212,58 @@ def test_errors(text: str, settings: list[str], message: str) -> None:
         traced(text, *settings)
 
 
+def pings_with(name: str, cells: list[str]) -> str:
+    return f"time_s,rtt_ms,{name}\n" + "".join(f"{i},2,{cell}\n" for i, cell in enumerate(cells))
+
+
+@pytest.mark.parametrize(
+    ("name", "cells"),
+    [
+        ("link", "62. 62. 61. 61. 60. 60."),
+        ("link", "62 61 61 61 62 62"),
+        ("wifi_link", "62/70 9/70 40/70"),
+        ("knee_target", "0 0.25 -0.5"),
+    ],
+)
+def test_a_measurement_is_no_list_of_hosts(name: str, cells: str) -> None:
+    samples = read(pings_with(name, cells.split())).samples
+    assert [sample[1:] for sample in samples] == [(1, 0)] * len(cells.split())
+
+
+@pytest.mark.parametrize(
+    ("name", "cells"),
+    [
+        ("link", "1 1 2 2"),
+        ("link", "1.0 2.0 1.0"),
+        ("link", "12 23 12 23 12 23"),
+        ("link", "eth0 wlan0"),
+        ("node", "61 62"),
+        ("ip", "192.168.100.200 192.168.100.201"),
+    ],
+)
+def test_numbered_hosts_are_rejected(name: str, cells: str) -> None:
+    with pytest.raises(ScenarioError, match=f"'{name}' has both"):
+        traced(pings_with(name, cells.split()))
+
+
+@pytest.mark.parametrize(
+    ("first_s", "end_s", "cells", "part"),
+    [
+        (10.4, 11.4, "1,0.9", "loss of 22.5 % from 10.4 s was not tested,"),
+        (10.4, 11.4, "30,0", "from 10.4 s was not tested,"),
+        (69.0, 70.0, "1,0.9", "from 69 s was not tested,"),
+        (9.8, 13.8, "1,0.9", "loss of 90 % from 9.8 s was not tested to its end,"),
+        (9.8, 13.8, ",1", "outage of 4 s from 9.8 s was not tested to its end,"),
+    ],
+)
+def test_an_omitted_part_is_dated_by_its_onset(
+    first_s: float, end_s: float, cells: str, part: str
+) -> None:
+    rows = (f"{i / 5},{cells if first_s <= i / 5 < end_s else '1,0'}\n" for i in range(350))
+    (warning,) = event_warnings(traced("time_s,delay_ms,loss\n" + "".join(rows)))
+    assert part in warning
+
+
 def test_a_key_without_a_trace_is_rejected() -> None:
     with pytest.raises(ScenarioError, match="trace_start_s: the link has no trace"):
         load("paper", ["link.trace_start_s=1"])

@@ -35,6 +35,9 @@ _BAD = re.compile(
 _TRUE, _FALSE = {"true", "yes", "1", "1_0"}, {"false", "no", "0", "0_0"}
 _NOTHING = {"", "none", "null", "nan", "na", "n_a", "no_error"}
 _NO_HOST = _NOTHING | {"unknown", "0_0_0_0"}
+_QUALITY = re.compile(r"(\d{1,2}|100)(?:[.,]0*|/\d+| ?%)?")
+"""As in `62.`, `62/70` and `62 %`."""
+LINK_NUMBER_MAX = 9
 _INTEGER = re.compile(r"(\d{1,18})(?:[.,]0*)?")
 BYTE_NUMBERS = 256
 REORDERED_ROWS_MAX = 100
@@ -168,14 +171,28 @@ def _is_nonzero_decimal(cell: str) -> bool:
 def check_one_host(table: NumberTable, columns: set[int]) -> None:
     """Reject several hosts, because the replies of one would hide an outage of another."""
     for column in sorted(columns):
-        if _HOST.fullmatch(column_key(table.names[column])):
-            cells = dict.fromkeys(row.cell(column) for row in table.rows)
-            hosts = [cell for cell in cells if column_key(cell) not in _NO_HOST]
-            if len(hosts) > 1:
+        if _HOST.fullmatch(key := column_key(table.names[column])):
+            cells = [c for row in table.rows if column_key(c := row.cell(column)) not in _NO_HOST]
+            if len(hosts := [*dict.fromkeys(cells)]) > 1 and not _is_measurement(key, cells):
                 raise TableError(
                     f"the column {table.names[column][:40]!r} has both {hosts[0][:40]!r} and"
                     f" {hosts[1][:40]!r}; keep one per file, or remove it if they are one link"
                 )
+
+
+def _is_measurement(key: str, cells: Sequence[str]) -> bool:
+    """Return whether a column that is named like a host has decimals, or the quality of Wi-Fi.
+
+    Linux calls that quality `link`. Unlike it, the numbers of links are small, or take turns.
+    """
+    if all(map(is_number, cells)) and any((cell_value(cell) or 0.0) % 1.0 for cell in cells):
+        return True
+    levels = [int(match[1]) for match in map(_QUALITY.fullmatch, cells) if match]
+    if not key.endswith("link") or len(levels) < len(cells) or max(levels) <= LINK_NUMBER_MAX:
+        return False
+    turn = len(set(levels))
+    turns = sum(levels[i - turn] == levels[i] != levels[i - 1] for i in range(turn, len(levels)))
+    return 2 * turns <= len(levels) - turn
 
 
 def with_missing_numbers(
