@@ -66,3 +66,22 @@ def test_an_edited_log_is_not_taken_from_the_journal(trace, tmp_path):
 def test_an_option_that_the_replay_would_ignore_is_rejected(trace, option):
     with pytest.raises(FailedError, match=r"link.trace"):
         measure_consensus(link_trace=trace, **LINE, **option)
+
+
+@pytest.mark.parametrize(
+    ("cells", "cause"),
+    [("300,0", "delay above .* 31 ms.*tick"), ("1,0.95", "95 %.*working link")],
+)
+def test_a_trace_that_loses_too_much_is_rejected_with_its_cause(trace, cells, cause):
+    trace.write_text(f"time_s,delay_ms,loss\n0,{cells}\n1,{cells}\n")
+    with pytest.raises(FailedError, match=cause) as error:
+        measure_consensus(link_trace=trace, **LINE)
+    assert "--loss" not in str(error.value)
+
+
+@pytest.mark.slow
+def test_a_delay_that_counts_as_a_loss_has_a_note(trace):
+    trace.write_text(trace.read_text().replace(",1,1\n", ",300,0\n"))
+    options = "--link-trace", trace.name, "--boards", "3", "--epochs", "10", "--workers", "1"
+    process = decmesh("measure", "consensus", *options, cwd=trace.parent)
+    assert "counts as a loss (5 samples)" in " ".join(process.stderr.split())
