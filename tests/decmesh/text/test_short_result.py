@@ -180,10 +180,11 @@ def test_a_command_on_a_board_stays_one_fault_after_a_heal_of_one_link():
     ]
 
 
-def test_a_smaller_loss_is_only_an_improvement():
+def test_a_smaller_loss_has_no_recovery():
     smaller = 'at_s=0.5, do="loss", link="knee-hip", loss=0.02'
-    printed = after_events(smaller, settings=["link.loss=0.05"])
-    assert printed[-2].startswith("at 0.5 s knee-hip improved")
+    printed = " ".join(after_events(smaller, settings=["link.loss=0.05"]))
+    assert "from 0.5 s knee-hip: loss 2 %" in printed
+    assert "all agree" not in printed
 
 
 def test_healed_faults_hide_no_permanent_one():

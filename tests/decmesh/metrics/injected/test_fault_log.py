@@ -152,6 +152,23 @@ def test_only_a_heal_that_changes_a_link_is_a_repair():
     assert warnings(run) == []
 
 
+@pytest.mark.parametrize(
+    ("key", "values", "is_repair"),
+    [
+        ("loss", (0.0, 0.5, 0.4), False),
+        ("loss", (0.05, 0.5, 0.4), False),
+        ("delay_ms", (0, 5, 3), False),
+        ("loss", (0.05, 0.5, 0.05), True),
+        ("loss", (0.05, 0.5, 0.0), True),
+        ("loss", (0.0, 1.0, 0.1), True),
+    ],
+)
+def test_a_milder_fault_is_a_repair_only_if_the_link_returns(key, values, is_repair):
+    events = [at(time_s, {"do": "faults", key: values[i]}) for i, time_s in ((1, 0.1), (2, 0.3))]
+    run = analysed(events, link=[{key: values[0]}])
+    assert [heal.tick for heal in run.heals] == [300] * is_repair
+
+
 @pytest.mark.parametrize("fault", [CUT, UNPLUG, MOTOR, SENSOR])
 def test_a_fault_at_exact_rest_is_no_evidence(fault):
     event = at(0.2, fault, 0.1)

@@ -64,7 +64,8 @@ def test_stale_leaders_are_no_series_of_failures_of_a_custom_rule():
 
 def test_a_stale_leader_confirms_no_recovery():
     events = (
-        "event=[{at_s=0.15, do='delay', link='all', delay_ms=2},"
+        "event=[{at_s=0.12, do='delay', link='all', delay_ms=1},"
+        " {at_s=0.15, do='delay', link='all', delay_ms=2},"
         " {at_s=0.55, do='delay', link='all', delay_ms=1},"
         " {at_s=0.85, do='delay', link='all', delay_ms=0}]"
     )
