@@ -8,7 +8,7 @@ result and the page of the recording name that one instead.
    stopped driving in another way, no fault is named.
 2. A stretch within a successful election is a hand-over, unless the leader was isolated, or it is
    an overlap near a fault that keeps votes away.
-3. A cut that no spare link can bridge precedes loss and delay. It is named if it covers the
+3. A two-way cut that no spare link can bridge precedes loss and delay. It is named if it covers the
    stretch or a whole election of it, and no other fault that can keep votes away is near.
 4. Otherwise, a fault of a link or a missing board is named if it is the only one nearby, and the
    robot has nothing else that can fail an election, such as a bus or missed deadlines.
@@ -113,7 +113,8 @@ class LiveCauses:
         if len(blocking) != 1 or (cut := blocking[0]).kind is not FaultKind.CUT:
             return None
         covers = cut.first_tick <= ticks.start and covered <= cut.end_tick and covered < now
-        return cut if covers and any(map(self._voters.issuperset, cut.pairs)) else None
+        two_way = (pair for pair in cut.pairs if pair[::-1] in cut.pairs)
+        return cut if covers and any(map(self._voters.issuperset, two_way)) else None
 
     def _only_fault(self, ticks: range, near: Sequence[Fault]) -> Fault | None:
         if self.has_other_causes or len(near) != 1 or near[0].kind is FaultKind.SENSOR:

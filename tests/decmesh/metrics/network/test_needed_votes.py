@@ -21,6 +21,7 @@ DURATION_MS, HOPS = 600, 2
 RULE = "tests.decmesh.metrics.network.test_lost_votes:Correct"
 PROTOCOLS = ("max-consensus", "quorum", "max-consensus", RULE)
 LOST = DeliveryStatus.LOST, DeliveryStatus.CORRUPT
+HIP_WINS = "board.hip.reference_deg=60", "run.duration_s=0.2", "election.period_s=0.02"
 
 
 def random_trace(rng):
@@ -101,15 +102,32 @@ def votes(recording, row, fault):
                 yield link.delivery[tick], link.consumed_tick[tick] - tick - 1
 
 
+def is_blocked(recording, row, fault):
+    """Return whether a link that leads away from the winner had only cut frames."""
+    epochs, informed = recording.epochs, informed_ticks(recording, row)
+    winner, ticks = (
+        informed.index(min(informed)),
+        slice(epochs.first_tick[row], epochs.latch_tick[row]),
+    )
+    is_ring = bool(recording.trajectory.scenario.spare_links)
+    return any(
+        (sender == winner if is_ring else abs(sender - winner) < abs(receiver - winner))
+        and (recording.links[sender, receiver].delivery[ticks] == DeliveryStatus.CUT).all()
+        for sender, receiver in fault.pairs
+    )
+
+
 def is_delay(fault):
     return "delay" in fault.name or "jitter" in fault.name
 
 
 def agrees(recording, row, fault, rivals):
     frames = list(votes(recording, row, fault))
+    statuses = {status for status, _ in frames}
+    if fault.kind is FaultKind.CUT:
+        return DeliveryStatus.CUT in statuses or is_blocked(recording, row, fault)
     if not is_delay(fault):
-        statuses = [DeliveryStatus.CUT] if fault.kind is FaultKind.CUT else LOST
-        return any(status in statuses for status, _ in frames)
+        return not statuses.isdisjoint(LOST)
     late = max((late for status, late in frames if status == DeliveryStatus.LATE), default=0)
     election = recording.trajectory.scenario.election
     phases = 2 if election.protocol == "quorum" else 1
@@ -151,3 +169,11 @@ def test_one_slow_reply_is_blamed_only_for_its_own_election(usual_ms):
     outage = ["all links: outage in the trace"]
     expected = {2: outage, 4: ["the trace's delays"]} | ({1: outage} if usual_ms else {})
     assert {row: [fault.name for fault in faults] for row, faults in named.items()} == expected
+
+
+@pytest.mark.parametrize(("link", "cause"), [("knee-ankle", "cut"), ("ankle-knee", "loss")])
+def test_a_lasting_cut_precedes_loss_only_in_the_direction_of_the_maximum(link, cause):
+    cut = f'event=[{{at_s=0, do="cut", link="{link}", one_way=true}}]'
+    recording, named = causes((cut, "link.loss=0.5", *HIP_WINS))
+    assert (recording.epochs.w_rad.argmax(axis=1) == 2).all()
+    assert {cause in fault.name for faults in named.values() for fault in faults} == {True}
