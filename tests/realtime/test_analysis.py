@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.network.election_faults import election_failures
+from decmesh.metrics.network.election_causes import election_failures
 from decmesh.metrics.network.election_latency import election_latency
 from decmesh.metrics.network.election_suspects import missed_deadlines
 from decmesh.scenario.load import load

@@ -11,7 +11,7 @@ from decmesh.live.live_timeline import elections_by_leg, local_spool
 from decmesh.live.running_robot import RunningRobot
 from decmesh.live.spool_tail import SpoolPart, SpoolTail
 from decmesh.live.view import PROBLEM
-from decmesh.recording.failed_elections import FailedElection
+from decmesh.recording.failed_election_text import FailedElection
 from decmesh.recording.mcap.viewer_log import LogLine, ViewerLog
 from decmesh.recording.mcap.viewers import ERROR, INFORMATION, WARNING
 from decmesh.recording.source import INVALID

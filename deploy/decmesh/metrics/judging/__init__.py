@@ -9,7 +9,7 @@ and a gate from `gates` selects those that count. Nine questions need another si
     Does a swing fade?                              The same stages             faded_chatter
     Does custom code drive the sway?                Two perturbed repeats       driven_motion
     Do the settings of a built-in election work?    Without faults              election_repeat
-    Does a fault hide a custom election's failure?  Without faults, or healed   faulty_elections
+    Does a fault hide a custom election's failure?  Without faults, or healed   election_verdict
     Is a realtime failure due to the host?          In lockstep                 lockstep_repeat
     Does custom code repeat the run?                The run again               repeatability
     Would brakes prevent the fall? Only a hint.     With brakes                 limp_fall

@@ -18,7 +18,7 @@ import numpy as np
 
 from decmesh.metrics.judging.durations import lasting_end
 from decmesh.metrics.network.election_suspects import Suspect, Suspects
-from decmesh.metrics.network.failed_elections import lacks_route
+from decmesh.metrics.network.fault_attribution import lacks_route
 from decmesh.metrics.network.leader_count import running
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import Trajectory

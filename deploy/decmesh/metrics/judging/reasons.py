@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Iterator
 
 from decmesh.metrics.injected.lost_events import LostEvent
 from decmesh.metrics.injected.obstacles import RESTS
-from decmesh.metrics.judging.faulty_elections import is_faulty
+from decmesh.metrics.judging.election_verdict import is_faulty
 from decmesh.metrics.judging.full_disk import full_disk_line
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind

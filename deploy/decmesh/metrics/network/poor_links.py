@@ -16,7 +16,7 @@ from decmesh.metrics.injected.history import fault_history
 from decmesh.metrics.injected.intervals import NEVER
 from decmesh.metrics.network.election_recovery import START, reaction_ticks
 from decmesh.metrics.network.election_suspects import Suspect, Suspects, prolonged
-from decmesh.metrics.network.failed_elections import FailedElections
+from decmesh.metrics.network.fault_attribution import FailedElections
 from decmesh.metrics.network.touched_elections import Reach, attribute_touched
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.realtime_times import RealtimeTimes

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from decmesh.recording.failed_elections import FailedElection
+from decmesh.recording.failed_election_text import FailedElection
 from decmesh.recording.mcap import viewers
 from decmesh.recording.mcap.log_time import log_time_ns
 from plant_server.session.record import COMPLETE

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from decmesh.metrics.judging.faulty_elections import open_series
+from decmesh.metrics.judging.election_verdict import open_series
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load

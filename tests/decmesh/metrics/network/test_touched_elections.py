@@ -9,7 +9,7 @@ import pytest
 import decmesh
 from decmesh.metrics.judging.kinds import Category
 from decmesh.metrics.network.election_suspects import Suspects
-from decmesh.metrics.network.failed_elections import FailedElections
+from decmesh.metrics.network.fault_attribution import FailedElections
 from decmesh.metrics.network.touched_elections import Reach, attribute_touched
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.load import load

@@ -14,7 +14,7 @@ import numpy as np
 
 from decmesh.metrics.network.election_recovery import Recovery, judge_recovery, reaction_ticks
 from decmesh.metrics.network.election_suspects import Suspect, Suspects, prolonged
-from decmesh.metrics.network.failed_elections import ElectionFailures, FailedElections
+from decmesh.metrics.network.fault_attribution import ElectionFailures, FailedElections
 from decmesh.metrics.network.lost_votes import NeededVotes, lost_votes, within
 from decmesh.metrics.network.touched_elections import Reach, attribute_touched
 from decmesh.recording.epochs import Epochs

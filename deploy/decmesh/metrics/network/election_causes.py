@@ -1,6 +1,6 @@
 """The causes of a run's failed elections: faults, or settings that do not suit the links.
 
-A custom election has its own rules, in `custom_election_faults`. With a built-in protocol, the
+A custom election has its own rules, in `custom_election_causes`. With a built-in protocol, the
 failures are excused if a fault touched each (`touched_elections`), unless the settings fail without
 faults too. A cut, an outage or the change of a module also touches the following epoch. A board
 that joins first has to fill its delay line, so its epoch follows that.
@@ -41,9 +41,9 @@ from msgspec.structs import replace
 
 from decmesh.metrics.injected.fault_free import without_faults
 from decmesh.metrics.network.bus import BusSummary
-from decmesh.metrics.network.custom_election_faults import custom_election_failures
+from decmesh.metrics.network.custom_election_causes import custom_election_failures
 from decmesh.metrics.network.election_suspects import Suspects, prolonged, relays
-from decmesh.metrics.network.failed_elections import ElectionFailures, FailedElections
+from decmesh.metrics.network.fault_attribution import ElectionFailures, FailedElections
 from decmesh.metrics.network.lost_votes import NeededVotes, follows_lost_vote, needs_every_frame
 from decmesh.metrics.network.missing_boards import attribute_to_missing_boards
 from decmesh.metrics.network.poor_links import MORE_ROUNDS, links_fail_most

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.metrics.network.election_faults import election_failures
+from decmesh.metrics.network.election_causes import election_failures
 from decmesh.recording.realtime_times import SilentLink
 from decmesh.scenario.load import load
 from decmesh.stability.agreement import agreement
