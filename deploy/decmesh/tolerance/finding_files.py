@@ -3,9 +3,11 @@
 import re
 from collections.abc import Callable, Collection
 from functools import partial
+from math import inf
 from pathlib import Path
 
 from decmesh.metrics.judging.repeatability import Difference
+from decmesh.metrics.network.recovery_parts import RecoveryParts
 from decmesh.tabular.confidence import clopper_pearson
 from decmesh.tolerance.finding_folder import FindingFolder
 from decmesh.tolerance.plans.claims import Claim
@@ -101,7 +103,9 @@ class Findings:
             for plan, outcome in outcomes.items()
             for fault in plan.faults
         ]
-        recoveries_ms = (each.recovery_ms for each in outcomes.values() if not each.failed)
+        passed_ticks, boards = search.passed_ticks, self._subject.scenario.boards
+        passed = [each for plan, each in outcomes.items() if plan.faults[0].ticks <= passed_ticks]
+        recovery = max((each.recovery_parts_ms for each in passed), key=_total_ms, default=None)
         row = ToleranceRow(
             fault=target.kind,
             target=target.name,
@@ -116,12 +120,15 @@ class Findings:
             outages=outages,
             rested=search.budget.rested,
             holder=any(board in self._subject.scenario.holders for board in search.target.boards),
-            passes_at_s=seconds(search.passed_ticks, tick_s) or None,
+            passes_at_s=seconds(passed_ticks, tick_s) or None,
+            passed_runs=len(passed),
             narrowed=search.is_narrowed,
-            recovery_ms=max((each for each in recoveries_ms if each is not None), default=None),
+            recovery_ms=_total_ms(recovery) if recovery else None,
+            recovery_parts_ms=recovery,
         )
         if (fault := search.shortest) is None:
             return row
+        boots = target.kind == "unplug" and boards[target.boards[0]].clock.start_up_ticks > 0
         plan = Plan((fault,))
         name = f"{target.kind}-{target.name.replace('.', '-')}"
         finding = self.save(
@@ -136,6 +143,7 @@ class Findings:
             messages=finding.messages,
             requirements=finding.requirements,
             period_s=self._period_s(fault),
+            boot_too_long=boots and fault.ticks == 1,
         )
 
     def _period_s(self, fault: Fault) -> float | None:
@@ -187,6 +195,11 @@ class Findings:
             findings=findings,
             rested=len(search.plans) - plans,
         )
+
+
+def _total_ms(recovery: RecoveryParts | None) -> float:
+    """Return the time of a recovery. A missing one is slower than any other."""
+    return inf if recovery is None else round(sum(recovery.values()), 6)
 
 
 def _durations(plan: Plan) -> list[tuple[bool, int]]:

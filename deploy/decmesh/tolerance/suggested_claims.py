@@ -1,8 +1,9 @@
 """The claims that the tolerance table and the loss curves support, as a `[tolerate]` table.
 
 A row supports a share of its shortest failure, or of its longest passed outage if that is shorter.
-It needs this margin because the search samples, and a claim's runs start at other times. A claim
-has the limit of its weakest row, so one row without evidence excludes every claim that covers it.
+It needs this margin because the search samples, and a claim's runs start at other times. An unplug
+supports the figure of its own table, which has a margin already and is what the user must confirm.
+A claim has its weakest row's limit, so a row without evidence excludes every claim that covers it.
 The rows of a claim are those that `decmesh test` will select, since both ask `claim_space`.
 """
 
@@ -86,6 +87,8 @@ def _omission(
     row: ToleranceRow, rows: Mapping[RowKey, ToleranceRow], subject: Subject, *, is_full: bool
 ) -> str:
     """Return why a row has no claim. `rows` are the conclusive ones."""
+    if row.kinds and row.narrowed and row.passes_at_s is None:
+        return "even a single tick fails"
     if (row.fault, row.target) not in rows:
         return AT_REST if row.rested or _is_searched(row) else "the search needs more runs"
     if is_full:
@@ -131,7 +134,8 @@ def _candidates(
     for name in (kind, *(f"{kind} {pattern}" for pattern in patterns)):
         targets = _targets(name, subject)
         supported_ms = min((_supported_ms(target, rows) for target in targets), default=0.0)
-        limit_ms = max((limit for limit in LIMITS_MS if limit <= supported_ms), default=0)
+        limits_ms = [int(supported_ms)] if kind == "unplug" else LIMITS_MS
+        limit_ms = max((limit for limit in limits_ms if limit <= supported_ms), default=0)
         if limit_ms and _space(name, _duration(limit_ms), subject):
             keys = frozenset((target.kind, target.name) for target in targets)
             yield Candidate(name, limit_ms, keys)
@@ -150,6 +154,8 @@ def _supported_ms(target: Target, rows: Mapping[RowKey, ToleranceRow]) -> float:
     """Return the outage that a target's row supports with each of its fault types, or 0."""
     if (row := rows.get((target.kind, target.name))) is None:
         return 0.0
+    if target.kind == "unplug":
+        return round(1e3 * (row.passes_at_s or 0.0), 6)
     passed = [outage for outage in row.outages if not outage.failed]
     limits_s = [
         max((each.duration_s for each in passed if each.sensor_fault == fault), default=0.0)

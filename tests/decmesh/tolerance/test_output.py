@@ -2,7 +2,7 @@
 
 import re
 import shlex
-from html import escape
+from html import escape, unescape
 from io import StringIO
 from pathlib import Path
 
@@ -56,6 +56,24 @@ def test_the_widest_row_of_a_human_body_fits_80_columns() -> None:
     (line,) = re.findall(r"^ankle\.gyroscope .*", printed(result(tolerance=[row])), re.MULTILINE)
     assert len(line) <= 80
     assert "off-reference +2" in line
+
+
+@pytest.mark.slow
+def test_terminal_and_page_have_the_same_table_of_unplugs() -> None:
+    parts = {"boot": 200.0, "agreeing_election": 3.0}
+    passed = {"passes_at_s": 0.036, "passed_runs": 97, "recovery_parts_ms": parts}
+    rows = [
+        failing_row("unplug", "knee", 0.001, boot_too_long=True),
+        failing_row("unplug", "hip", 0.04, recovery_ms=203.0, **passed),
+        failing_row("unplug", "ankle", 1.0, narrowed=False),
+    ]
+    page = re.sub(r"<[^>]*>", " ", stress_page(result(tolerance=rows)).html())
+    for text in (printed(result(tolerance=rows)), unescape(page)):
+        words = " ".join(text.split())
+        assert "knee none 0 - fall with 1 ms hip 36 ms 97 203 ms fall with 40 ms" in words
+        assert "ankle none 0 - fall with <= 1 s" in words
+        assert "knee: the boot alone is too long" in words
+        assert "hip recovers: boot 200 ms, agreeing election 3 ms" in words
 
 
 def test_incomplete_rows_do_not_look_complete() -> None:

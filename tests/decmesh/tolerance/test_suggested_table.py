@@ -22,7 +22,7 @@ from tests import commands
 from tests.decmesh.emulation import needs_mujoco
 from tests.decmesh.tolerance.examples import TABLE, loss, passing_row, result
 
-ALL_PASS = dict.fromkeys(("cut", "cut-all", "flap", "unplug", "sensor", "motor"), "500ms")
+ALL_PASS = dict.fromkeys(("cut", "cut-all", "flap", "sensor", "motor"), "500ms") | {"unplug": "1s"}
 
 
 def subject_of(*settings, name="paper"):
@@ -40,7 +40,8 @@ def table(subject, failures=None):
     for target in outage_targets(subject.scenario) + further_targets(subject.scenario, 1000):
         name = f"{target.kind} {target.name}"
         rows[name] = passing_row(target.kind, target.name, RUNS_MIN)._replace(
-            fails_at_s=(failures or {}).get(name),
+            fails_at_s=(fails_at_s := (failures or {}).get(name)),
+            passes_at_s=(int(900 * fails_at_s) / 1e3 or None) if fails_at_s else 1.0,
             outages=[Outage(0.0, 1.0, False, each) for each in target.sensor_faults or [None]],
             holder=any(board in subject.scenario.holders for board in target.boards),
         )
@@ -62,8 +63,9 @@ def test_a_claim_has_the_limit_of_its_weakest_row(paper):
     assert suggested(paper, table(paper, failures)) == ALL_PASS | {
         "cut": "20ms",
         "cut ankle-knee": "500ms",
-        "unplug": "10ms",
-        "unplug ankle": "200ms",
+        "unplug": "21ms",
+        "unplug hip": "35ms",
+        "unplug ankle": "529ms",
         "motor": "100ms",
         "motor ankle": "500ms",
         "motor knee": "500ms",
@@ -78,14 +80,18 @@ def test_a_claim_has_the_limit_of_its_weakest_row(paper):
     [
         {"runs": RUNS_MIN - 1},
         {"coverage": 0.99},
-        {"fails_at_s": 0.001},
-        {"fails_at_s": 1.0, "outages": [Outage(0.0, 1.0, True)]},
+        {"fails_at_s": 0.001, "passes_at_s": None},
     ],
 )
 def test_a_row_without_evidence_excludes_the_claims_that_cover_it(paper, change):
     rows = table(paper)
     rows["unplug knee"] = rows["unplug knee"]._replace(**change)
-    assert suggested(paper, rows, "unplug") == {"unplug ankle": "500ms", "unplug hip": "500ms"}
+    assert suggested(paper, rows, "unplug") == {"unplug ankle": "1s", "unplug hip": "1s"}
+
+
+def test_a_row_without_a_passed_outage_gets_no_claim(paper):
+    row = table(paper)["cut-all all"]._replace(fails_at_s=1.0, outages=[Outage(0.0, 1.0, True)])
+    assert suggested(paper, {"": row}) == {}
 
 
 def test_a_claim_needs_all_its_rows_and_fault_types(paper):
@@ -102,7 +108,8 @@ def test_a_claim_needs_all_its_rows_and_fault_types(paper):
     [
         ("cut knee-hip", {}, "one-way rows"),
         ("unplug knee", {"runs": RUNS_MIN - 1}, "more runs"),
-        ("unplug knee", {"fails_at_s": 0.001}, "no long enough outage"),
+        ("sensor hip.imu", {"fails_at_s": 0.001}, "no long enough outage"),
+        ("unplug knee", {"kinds": ["fall"], "passes_at_s": None, "runs": 7}, "a single tick"),
         ("unplug knee", {"rested": 1, "holder": True}, "at rest"),
     ],
 )
@@ -149,7 +156,8 @@ def test_both_legs_share_a_claim_and_resting_holders_get_none():
     rows = table(subject, {"unplug left_knee": 0.05, "unplug right_knee": 0.06})
     rows["unplug left_hip_roll"] = rows["unplug left_hip_roll"]._replace(rested=3)
     assert suggested(subject, rows, "unplug") == {
-        "unplug *_knee": "20ms", "unplug *_ankle": "500ms", "unplug *_hip": "500ms",
+        "unplug left_knee": "45ms", "unplug right_knee": "54ms",
+        "unplug *_ankle": "1s", "unplug *_hip": "1s",
     }  # fmt: skip
 
 
@@ -168,7 +176,8 @@ def test_no_claim_exceeds_a_row_even_if_joints_are_named_like_faults(seed):
     assert claims
     for claim in claims:
         for target in claim_space(claim, subject).targets:
-            assert 2 * claim.limit <= failures[f"{target.kind} {target.name}"], claim
+            share = 0.9 if target.kind == "unplug" else 0.5
+            assert claim.limit <= share * failures[f"{target.kind} {target.name}"] + 1e-9, claim
 
 
 def test_terminal_page_and_python_show_the_same_table():

@@ -7,7 +7,7 @@ from decmesh.scenario.specification import TOLERATE
 from decmesh.scenario.writing import toml
 
 TITLE = "Suggested claims"
-MARGIN_NOTE = "Each limit is at most half of what the search found to pass."
+MARGIN_NOTE = "Except for unplug, each limit is at most half of what the search found to pass."
 ADVICE = (
     "These claims are not confirmed yet. Paste the table at the end of the scenario file, and"
     f" confirm it with decmesh test. If the file has a [{TOLERATE}] table, merge the lines into it,"
