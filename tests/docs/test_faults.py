@@ -18,6 +18,11 @@ def test_jammed_motor_prints_the_documented_warning(tmp_path: Path) -> None:
     check_session(block, tmp_path)
 
 
+def test_the_longest_swaps_are_the_documented_ones(tmp_path: Path) -> None:
+    (block,) = (block for block in BLOCKS if "decmesh stress" in block.text)
+    check_session(block, tmp_path)
+
+
 def test_bursts_print_the_documented_warning(tmp_path: Path) -> None:
     (scenario,) = (block for block in BLOCKS if block.file == "bursts.toml")
     (run,) = (block for block in BLOCKS if "run bursts.toml" in block.text)
