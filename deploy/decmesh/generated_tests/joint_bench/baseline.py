@@ -297,5 +297,5 @@ def _after_calm(t: Script, kind: str, duration_s: float, **keys: object) -> None
     t.restart()
     t.wait(CALM_S)
     t.push(3 * t.fixture.side * t.fixture.push_nm, duration_s + 0.35)
-    t.do(kind, duration_s=duration_s, **keys)
+    t.do(kind, after_s=0.0, duration_s=duration_s, **keys)
     t.wait(duration_s + 0.35)

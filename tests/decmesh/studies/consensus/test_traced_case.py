@@ -40,7 +40,8 @@ def test_a_sample_of_a_sparse_log_is_one_observation(tmp_path):
     rows = (f"{second},{second % 2},0\n" for second in range(45))
     (log := tmp_path / "sparse.csv").write_text("time_s,delay_ms,loss\n" + "".join(rows))
     (row,) = measure_consensus(link_trace=log, rounds=6, **LINE)
-    assert (row["enabled_1"], row["enabled_1_low"]) == (1, pytest.approx(0.92, abs=0.005))
+    assert row["failed"] == 0
+    assert row["enabled_1_rate_low"] == pytest.approx(45 / (45 + 1.96**2), abs=1e-4)  # Wilson
 
 
 @pytest.mark.slow
