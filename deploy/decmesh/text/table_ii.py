@@ -165,7 +165,7 @@ def path_line(original: dict[str, float | None], distributed: dict[str, float | 
 def report(original: Summary | None, distributed: Summary | None) -> Group:
     """Render the table, its footnotes and the comparison of the CoM paths."""
     runs = _runs(original, distributed)
-    footnotes = _listed([*_variables(runs), *notes_on(runs)], style="dim")
+    footnotes = _listed([*_variables(runs), *notes_on(runs)])
     parts = Group(performance_table(original, distributed), footnotes)
     if original and distributed and original["papers"] and distributed["papers"]:
         line = path_line(original["com_path"], distributed["com_path"])
@@ -282,11 +282,11 @@ def format_value(row: IndexRow, value: float | None) -> str:
     return MISSING if value is None else f"{value:.{row.decimals}f}{row.unit}"
 
 
-def _listed(lines: Sequence[Footnote], style: str) -> Table:
+def _listed(lines: Sequence[Footnote]) -> Table:
     """Lay out footnotes with the marks on the left and the text on the right."""
     grid = Table.grid(padding=(0, 2, 0, 0), pad_edge=False)
     grid.add_column(no_wrap=True)
     grid.add_column()
     for line in lines:
-        grid.add_row(f" {line.mark}", line.text, style=style)
+        grid.add_row(f" {line.mark}", line.text, style="dim")
     return grid

@@ -18,13 +18,13 @@ from itertools import islice
 from typing import NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
+from numpy.lib.stride_tricks import sliding_window_view
 
 from decmesh.metrics.posture.turn_taking import fade_tick, is_paced_by_elections
 from decmesh.recording.changing_body import bodies
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import finite_values
-from decmesh.tabular.columns import ColumnBuffer, Floats, Integers, blocks
+from decmesh.tabular.columns import ColumnBuffer, Flags, Floats, Integers, blocks
 from protocol.robot.gains import load_stiffness_nm_rad
 
 SWINGS = 30
@@ -154,7 +154,7 @@ def _extremes(values: Floats, swing: float) -> Iterator[tuple[int, float]]:
     yield len(values) - 1, float(values[-1])
 
 
-def _can_turn(values: Floats, swing: float) -> NDArray[np.bool_]:
+def _can_turn(values: Floats, swing: float) -> Flags:
     """Within a group that spans less than a swing, select only the first minimum and maximum."""
     selected = np.ones(len(values), np.bool_)
     end = len(values) - len(values) % GROUP_EXTREMES
@@ -201,8 +201,8 @@ def _regular(turns: Integers, peaks_nm: Floats) -> Integers:
     sizes_nm = np.abs(np.diff(peaks_nm))[:-1]
     if len(sizes_nm) < SWINGS:
         return np.array([], dtype=np.int64)
-    sizes = _windows(sizes_nm)
-    similar = _near_median(_windows(periods_ticks), PERIOD_RATIO) & _near_median(sizes, SIZE_RATIO)
+    periods, sizes = (sliding_window_view(each, SWINGS) for each in (periods_ticks, sizes_nm))
+    similar = _near_median(periods, PERIOD_RATIO) & _near_median(sizes, SIZE_RATIO)
     half = SWINGS // 2
     sustained = sizes[:, half:].mean(axis=1) >= SUSTAINED_RATIO * sizes[:, :half].mean(axis=1)
     starts = np.flatnonzero((similar.mean(axis=1) >= REGULAR_SHARE) & sustained)
@@ -210,12 +210,7 @@ def _regular(turns: Integers, peaks_nm: Floats) -> Integers:
     return np.flatnonzero(np.bincount(starts[window] + offset))
 
 
-def _windows(values: Floats) -> Floats:
-    """Return all windows of `SWINGS` consecutive values, one per row."""
-    return np.lib.stride_tricks.sliding_window_view(values, SWINGS)
-
-
-def _near_median(windows: Floats, ratio: float) -> NDArray[np.bool_]:
+def _near_median(windows: Floats, ratio: float) -> Flags:
     median = np.median(windows, axis=1, keepdims=True)
-    similar: NDArray[np.bool_] = (windows > median / ratio) & (windows < median * ratio)
+    similar: Flags = (windows > median / ratio) & (windows < median * ratio)
     return similar

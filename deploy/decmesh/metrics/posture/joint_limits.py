@@ -16,8 +16,8 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.metrics.posture.indices import SAMPLES_PER_S
-from decmesh.metrics.posture.lost_posture import SUSTAINED_S, Activity, SampledJoints
-from decmesh.recording.trajectory import spans
+from decmesh.metrics.posture.lost_posture import SUSTAINED_S, Activity, JointSamples, SampledJoints
+from decmesh.recording.trajectory import Trajectory, spans
 from decmesh.tabular.columns import Flags, Floats
 from protocol.robot.scenario import BoardSettings
 
@@ -39,13 +39,15 @@ class AtLimit(NamedTuple):
 
 def saturated_joints(joints: SampledJoints) -> Iterator[AtLimit]:
     """Yield each joint whose commanded torque stayed at its limit, which a fault may lower."""
-    commanded_nm = joints.run.asked_nm
     for board in range(len(joints.run.joints)):
-        flags = [
-            np.abs(commanded_nm[part.rows, board]) > AT_LIMIT * part.torque_limit_nm
-            for part in joints.blocks(board)
-        ]
+        flags = [is_saturated(joints.run, board, part) for part in joints.blocks(board)]
         yield from longest_stay(joints, board, flags)
+
+
+def is_saturated(run: Trajectory, board: int, part: JointSamples) -> Flags:
+    """Return whether the commanded torque is at its limit in each sample."""
+    saturated: Flags = np.abs(run.asked_nm[part.rows, board]) > AT_LIMIT * part.torque_limit_nm
+    return saturated
 
 
 def stopped_joints(joints: SampledJoints) -> Iterator[AtLimit]:

@@ -108,11 +108,11 @@ def topple(run: Trajectory) -> Topple | None:
     return max(found, key=lambda entry: entry.beyond_m, default=None)
 
 
-def com_position_m(run: Trajectory) -> Floats:
+def com_position_m(run: Trajectory, rows: Integers | slice = np.s_[:]) -> Floats:
     """Return the centre of mass, forward, left and up from the middle of the ankles, (T + 1, 3)."""
     assert run.stance is not None
     first = TrunkState._fields.index("com_x_m")
-    position_m: Floats = run.stance[:, first : first + 3] - _ankles_m(run).mean(axis=0)
+    position_m: Floats = run.stance[rows, first : first + 3] - _ankles_m(run).mean(axis=0)
     return position_m
 
 
@@ -124,9 +124,7 @@ def sideways_cm(run: Trajectory) -> float:
 
 def sideways_lean_rad(run: Trajectory, rows: Integers) -> Floats:
     """Return the angle by which the centre of mass leans left of the middle of the ankles."""
-    assert run.stance is not None
-    first = TrunkState._fields.index("com_x_m")
-    _, left_m, up_m = (run.stance[rows, first : first + 3] - _ankles_m(run).mean(axis=0)).T
+    _, left_m, up_m = com_position_m(run, rows).T
     lean_rad: Floats = np.arctan2(left_m, up_m)
     return lean_rad
 
