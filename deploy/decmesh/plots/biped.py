@@ -3,7 +3,7 @@
 The right leg is dashed or thinner than the left one, so that equal curves both stay visible.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any, NamedTuple
@@ -30,10 +30,10 @@ from decmesh.plots.drawing import (
 )
 from decmesh.plots.fault_marks import label_rows, mark_faults
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN, axes_at
-from decmesh.plots.legends import add_legend, legend_entries
+from decmesh.plots.legends import add_legend, legend_above, legend_entries
 from decmesh.recording.legs import sole_column
 from decmesh.recording.trajectory import Trajectory
-from decmesh.tabular.columns import Floats, take
+from decmesh.tabular.columns import Floats, Integers, take
 from plant_server.body.biped_kinematics import BipedPose, biped_pose
 from plant_server.body.stance import Stance
 from protocol.robot.biped import LEGS, SEGMENTS, SIDES
@@ -77,12 +77,16 @@ def points_m(pose: BipedPose) -> Floats:
     return np.array([*pose.hinges_m.values(), pose.top_m, *pose.soles_m[0], *pose.soles_m[1]])
 
 
+def _extremes(run: Trajectory, curves: Callable[[Trajectory], Floats]) -> tuple[Integers, Floats]:
+    """Decimate curves that have a value in each state, including the last."""
+    return min_max(
+        run.ticks + 1, lambda block: curves(run.rows(slice(block.start, block.stop - 1)))
+    )
+
+
 def biped_motion(run: Trajectory) -> BipedMotion:
     """Sample a run. The poses of a diverged run end with its last finite state."""
-    rows, curves_rad = min_max(
-        run.ticks + 1,
-        lambda block: run.rows(slice(block.start, block.stop - 1)).orientations_rad[:, :6],
-    )
+    rows, curves_rad = _extremes(run, lambda part: part.orientations_rad[:, :6])
     # Most of a movement happens early, so half of the samples are spaced logarithmically.
     spaced = np.linspace(0, run.ticks, SAMPLES_MAX), np.geomspace(1, run.ticks + 1, SAMPLES_MAX) - 1
     states = [
@@ -152,17 +156,8 @@ def _draw_angles(axes: Axes, motion: BipedMotion) -> None:
     axes.set(xlabel="Time (s)", ylabel="Angle from vertical (°)")
     axes.xaxis.set_major_locator(MaxNLocator(6))
     panel_title(axes, "A", "Segment angles", raised_in=0.15)
-    add_legend(
-        axes,
-        loc="lower right",
-        bbox_to_anchor=(1.0, 1.0),
-        ncols=3,
-        borderaxespad=0.0,
-        columnspacing=0.7,
-        handlelength=1.5,
-        handletextpad=0.4,
-        fontsize=6.0,
-    )
+    spacing = {"columnspacing": 0.7, "handlelength": 1.5, "handletextpad": 0.4}
+    legend_above(axes, 3, borderaxespad=0.0, fontsize=6.0, **spacing)
     marked = faults_in_range(motion.run)
     mark_faults(axes, motion.run, marked, label_rows(marked))
 
@@ -204,7 +199,7 @@ def feet_figure(run: Trajectory) -> Figure:
     grid = figure.add_gridspec(len(FOOT_CURVES), 3, width_ratios=(4.0, 1.0, 1.0))
     panels = [figure.add_subplot(grid[row, 0]) for row in range(len(FOOT_CURVES))]
     for leg, side in enumerate(SIDES):
-        rows, values = min_max(run.ticks + 1, partial(_foot_block, run, leg))
+        rows, values = _extremes(run, partial(foot_curves, leg=leg))
         times_s = (run.start_tick + rows) * run.tick_s
         for line, axes in enumerate(panels):
             axes.plot(times_s[:, line], values[:, line], label=f"{side} foot", **SIDE_STYLES[leg])
@@ -219,10 +214,6 @@ def feet_figure(run: Trajectory) -> Figure:
     figure.align_ylabels(panels)
     add_legend(figure, *legend_entries(panels[0]), loc="outside upper left", ncols=2)
     return figure
-
-
-def _foot_block(run: Trajectory, leg: int, block: slice) -> Floats:
-    return foot_curves(run.rows(slice(block.start, block.stop - 1)), leg)
 
 
 def sole_pressure_mm(run: Trajectory, leg: int) -> Floats:
@@ -243,11 +234,7 @@ def _draw_sole(axes: Axes, run: Trajectory, leg: int) -> None:
     heel_mm, length_mm = -1e3 * sole.behind_m, 1e3 * (sole.ahead_m + sole.behind_m)
     outline = Rectangle((-half_mm, heel_mm), 2 * half_mm, length_mm, facecolor=SOLE, edgecolor=PALE)
     axes.add_patch(outline)
-
-    def pressure_mm(block: slice) -> Floats:
-        return sole_pressure_mm(run.rows(slice(block.start, block.stop - 1)), leg)
-
-    rows = np.unique(min_max(run.ticks + 1, pressure_mm)[0])
+    rows = np.unique(_extremes(run, partial(sole_pressure_mm, leg=leg))[0])
     assert run.stance is not None
     forward_mm, left_mm = sole_pressure_mm(replace(run, stance=take(run.stance, rows)), leg).T
     norm = AsinhNorm(TIME_TICKS_S[0], vmin=0.0, vmax=max(run.ticks, 1) * run.tick_s)

@@ -11,7 +11,7 @@ text in an SVG, for the fonts of its viewer. Other formats show escape sequences
 import warnings
 from collections.abc import Sequence
 from io import BytesIO
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 from matplotlib import rc_context
@@ -43,6 +43,8 @@ BOTTOM_IN, PANEL_IN = 0.42, 1.88
 STRIP_IN, STRIP_GAP_IN = 0.42, 0.07
 """Layout sizes in inches. All panels of a row have the same height, so B and C keep their scales.
 """
+ANGLES_BOX, COM_BOX, BODY_BOX, TIME_BOX = (0.62, 2.86), (4.08, 1.22), (5.8, 0.86), (6.76, 0.07)
+"""Left edge and width of the panels, in inches."""
 LABEL_IN, TICKS_IN = 0.2, 0.3
 """The widths of a y-axis label and of its tick labels."""
 TITLE_IN = 1.0
@@ -93,18 +95,6 @@ STYLE: dict[Any, Any] = {
 }
 
 
-class Boxes(NamedTuple):
-    """Left edge and width of the panels, in inches."""
-
-    orientations: tuple[float, float] = (0.62, 2.86)
-    com: tuple[float, float] = (4.08, 1.22)
-    body: tuple[float, float] = (5.8, 0.86)
-    time: tuple[float, float] = (6.76, 0.07)
-
-
-BOXES = Boxes()
-
-
 def stacked_figure(runs: Sequence[tuple[str, Trajectory]], *, strip: bool) -> Figure:
     """Draw runs one above the other on the same scales, each below its title if it has one.
 
@@ -114,7 +104,7 @@ def stacked_figure(runs: Sequence[tuple[str, Trajectory]], *, strip: bool) -> Fi
     assert not any(run.scenario.body for _title, run in runs), "two legs are in `plots.biped`"
     motions = [_motion(trajectory) for _title, trajectory in runs]
     heading_in = HEADING_IN if any(title for title, _trajectory in runs) else 0.0
-    left_in = _left_in(motions) if strip else BOXES.orientations[0]
+    left_in = _left_in(motions) if strip else ANGLES_BOX[0]
     extra_in = max(_extra_in(motion.trajectory, left_in, strip=strip) for motion in motions)
     frame, height_in = _frame(motions), extra_in + ROW_IN + heading_in
     figure = Figure(figsize=(WIDTH_IN, len(runs) * height_in), dpi=DOTS_PER_INCH)
@@ -192,8 +182,8 @@ def _frame(motions: Sequence[Motion]) -> Frame:
         start_s,
         end_s,
         (float(degrees.min()) - margin_deg, float(degrees.max()) + margin_deg),
-        _window([motion.com_m for motion in motions], BOXES.com[1], COM_SPAN_MIN_M),
-        _window(bodies_m, BOXES.body[1], 0.0),
+        _window([motion.com_m for motion in motions], COM_BOX[1], COM_SPAN_MIN_M),
+        _window(bodies_m, BODY_BOX[1], 0.0),
         # Most of a movement happens early: linear for a tenth of a second, then logarithmic.
         AsinhNorm(TIME_TICKS_S[0], vmin=0.0, vmax=end_s - start_s),
         max(label_rows(motion.faults) for motion in motions),
@@ -230,9 +220,7 @@ def axes_at(
 def _left_in(motions: Sequence[Motion]) -> float:
     """Return the left edge of panel A, leaving room for the board names and the axis label."""
     names = [joint for motion in motions for joint in motion.trajectory.scenario.joints]
-    return (
-        names_width_in(names, drawing.STRIP_LABEL_SIZE, BOXES.orientations[0] - LABEL_IN) + LABEL_IN
-    )
+    return names_width_in(names, drawing.STRIP_LABEL_SIZE, ANGLES_BOX[0] - LABEL_IN) + LABEL_IN
 
 
 def _legend(trajectory: Trajectory, left_in: float, width_in: float) -> LegendPlacement:
@@ -241,7 +229,7 @@ def _legend(trajectory: Trajectory, left_in: float, width_in: float) -> LegendPl
     if legend_columns(labels, size, width_in - TITLE_IN) == len(labels):
         return LegendPlacement(len(labels), 0.0, 0.0)
     edge_in = 0.05
-    columns = legend_columns(labels, size, BOXES.com[0] - LABEL_IN - TICKS_IN - edge_in)
+    columns = legend_columns(labels, size, COM_BOX[0] - LABEL_IN - TICKS_IN - edge_in)
     height_in = LEGEND_ROW_IN * legend_rows(labels, columns)
     return LegendPlacement(columns, height_in, (edge_in - left_in) / width_in)
 
@@ -253,7 +241,7 @@ def _strip_in(trajectory: Trajectory) -> float:
 
 def _extra_in(trajectory: Trajectory, left_in: float, *, strip: bool) -> float:
     """Return how far panel A and its strip extend below B and C, to fit all labels."""
-    legend = _legend(trajectory, left_in, sum(BOXES.orientations) - left_in)
+    legend = _legend(trajectory, left_in, sum(ANGLES_BOX) - left_in)
     return max(legend.height_in - LEGEND_IN_MAX, 0.0) + strip * (_strip_in(trajectory) - STRIP_IN)
 
 
@@ -265,7 +253,7 @@ def _row(
     extra_in = _extra_in(motion.trajectory, left_in, strip=strip)
     strip_in = _strip_in(motion.trajectory)
     raised_in = (strip_in + STRIP_GAP_IN if strip else 0.0) - extra_in
-    box = left_in, sum(BOXES.orientations) - left_in
+    box = left_in, sum(ANGLES_BOX) - left_in
     legend = _legend(motion.trajectory, *box)
     panel_a = axes_at(figure, box, base_in + raised_in, PANEL_IN - raised_in - legend.height_in)
     drawing.draw_orientations(panel_a, motion, frame, legend)
@@ -279,10 +267,10 @@ def _row(
     lowest.set_xlabel("Time (s)")
     for axes in (panel_a, lowest):
         axes.xaxis.set_major_locator(MaxNLocator(6))
-    drawing.draw_centre_of_mass(axes_at(figure, BOXES.com, base_in, PANEL_IN), motion, frame)
-    drawing.draw_poses(axes_at(figure, BOXES.body, base_in, PANEL_IN), motion, frame)
+    drawing.draw_centre_of_mass(axes_at(figure, COM_BOX, base_in, PANEL_IN), motion, frame)
+    drawing.draw_poses(axes_at(figure, BODY_BOX, base_in, PANEL_IN), motion, frame)
     drawing.draw_time_scale(
-        figure, axes_at(figure, BOXES.time, base_in, PANEL_IN), frame.time_norm, frame.start_s
+        figure, axes_at(figure, TIME_BOX, base_in, PANEL_IN), frame.time_norm, frame.start_s
     )
 
 

@@ -40,8 +40,9 @@ def add_legend(
         handles, _ = legend_entries(*(owner.axes if isinstance(owner, Figure) else [owner]))
     handles = list(handles)
     labels = [artist.get_label() for artist in handles] if labels is None else list(labels)
-    # Matplotlib 3.9 drops even explicit labels with an underscore, so they are set afterwards.
-    legend = owner.legend(handles, ["-"] * len(labels), **options)
-    for text, label in zip(legend.get_texts(), labels, strict=True):
-        text.set_text(label)
-    return legend
+    return owner.legend(handles, labels, **options)
+
+
+def legend_above(axes: Axes, ncols: int, **options: Any) -> None:
+    """Add the legend of a panel above its right end."""
+    add_legend(axes, loc="lower right", bbox_to_anchor=(1.0, 1.0), ncols=ncols, **options)

@@ -50,7 +50,7 @@ def width_in(text: str, size: float, *, bold: bool = False) -> float:
 
 def names_width_in(names: Iterable[str], size: float, min_in: float) -> float:
     """Return the width of a column of names in inches, but at least `min_in`."""
-    return max(min_in, *(NAME_PAD_IN + width_in(name, size) for name in names))
+    return max([min_in, *(NAME_PAD_IN + width_in(name, size) for name in names)])
 
 
 def legend_columns(labels: Sequence[str], size: float, available_in: float) -> int:

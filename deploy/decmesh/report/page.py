@@ -6,7 +6,7 @@ resources: styles are inline, images are `data:` URLs, and there are no scripts.
 
 import base64
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from importlib.resources import files
 from itertools import groupby
 from typing import Literal, Self
@@ -207,7 +207,7 @@ class Page:
     title: str
     subtitle: str
     sections: Sequence[Section]
-    warnings: Sequence[str] = field(default=())
+    warnings: Sequence[str] = ()
     """Warnings about the recordings themselves, such as a missing end."""
     footer: str = ""
     openings: Sequence[Opening] = ()

@@ -57,7 +57,8 @@ class Pictures:
 
         def render(number: int) -> tuple[bytes, ...]:
             nonlocal reported
-            encoded = self._render(number)
+            drawing = self.factories[number]()
+            encoded = encode_figure(drawing, "svg"), encode_figure(drawing, "png")
             # Pictures are taken in order, so the number also counts the work of the forks.
             if os.getpid() == parent and number >= reported:
                 advance(number + 1 - reported)
@@ -69,7 +70,3 @@ class Pictures:
         advance(len(self.images) - reported)
         for image, (svg, png) in zip(self.images, rendered, strict=True):
             image.svg, image.png = svg, png
-
-    def _render(self, number: int) -> tuple[bytes, ...]:
-        drawing = self.factories[number]()
-        return encode_figure(drawing, "svg"), encode_figure(drawing, "png")

@@ -15,10 +15,8 @@ from decmesh.plots.drawing import INK, SEGMENT_COLOURS, time_limits_s
 from decmesh.plots.legends import add_legend
 from decmesh.plots.limit_lines import LIMIT_COLOUR, LINE, draw_limits, range_with_limits
 from decmesh.plots.signal_steps import Steps, signal_steps
-from decmesh.plots.text_size import names_width_in
 from decmesh.report.charts import strips
 from decmesh.report.charts.signals import LEGEND_ROW_IN, Style, value_limits
-from decmesh.report.charts.timeline import lane_names
 from decmesh.report.runs import ReportedRun
 from decmesh.scenario.requirements import Requirement
 
@@ -36,10 +34,9 @@ def baseline_chart(run: ReportedRun, joint: str) -> Figure:
     torques = compared_torques(trajectory, board)
     assert torques is not None
     law, baseline, difference = (signal_steps(each, trajectory.start_tick) for each in torques)
-    lanes = lane_names(run.analysis.spans)
-    left_in = names_width_in(lanes, strips.ROW_SIZE, strips.LEFT_IN) if lanes else strips.LEFT_IN
-    heights = [LEGEND_ROW_IN, PANEL_IN, PANEL_IN, *[strips.LANE_IN * len(lanes)] * bool(lanes)]
-    key, both, apart, *timeline = strips.stacked_panels(heights, time_s, left_in)
+    heights, spans = [LEGEND_ROW_IN, PANEL_IN, PANEL_IN], run.analysis.spans
+    left_in = strips.left_margin_in((), spans)
+    figure, (key, both, apart) = strips.stacked_panels(heights, time_s, left_in, spans, tick_s)
     limits = [each for each in run.limits if limited_joint(each) == joint]
     _draw_curves(both, f"Torque of {joint} (N m)", [(law, LAW), (baseline, BASELINE)], tick_s)
     _draw_curves(apart, "Law minus baseline (N m)", [(difference, DIFFERENCE)], tick_s)
@@ -59,10 +56,7 @@ def baseline_chart(run: ReportedRun, joint: str) -> Figure:
     key.set_axis_off()
     handles = [Line2D([], [], **style) for style in styles.values()]
     add_legend(key, handles, [*styles], ncols=len(styles), loc="center left", borderaxespad=0.0)
-    for axes in timeline:
-        strips.draw_lanes(axes, run.analysis.spans, tick_s)
-    assert isinstance(key.figure, Figure)
-    return key.figure
+    return figure
 
 
 def marked_row(run: ReportedRun, joint: str) -> int | None:

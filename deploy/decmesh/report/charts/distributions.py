@@ -19,12 +19,12 @@ from decmesh.metrics.network.latency import Distribution, spread
 from decmesh.metrics.network.link_counts import SENT_STATUSES, LinkCounts
 from decmesh.plots.decimation import worst_cells
 from decmesh.plots.drawing import INK, PALE, board_colour
-from decmesh.plots.figures import DOTS_PER_INCH
-from decmesh.plots.legends import add_legend, legend_entries
+from decmesh.plots.figures import DOTS_PER_INCH, axes_at
+from decmesh.plots.legends import add_legend, legend_above
 from decmesh.plots.text_size import legend_columns, legend_rows, names_width_in, width_in
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import NOT_KNOWN, Epochs
-from decmesh.report.charts.strips import MISSED
+from decmesh.report.charts.strips import draw_missed_shares
 from decmesh.report.delivery import delivery_label
 from decmesh.tabular.column_statistics import parts
 from decmesh.tabular.columns import Floats, Integers
@@ -97,19 +97,17 @@ def histogram(groups: Sequence[Group], limits_ms: tuple[float, float], label: st
     """Draw a stacked histogram of times, with percentiles."""
     figure, axes = _histogram_figure(groups)
     edges, counts = _binned(groups, limits_ms)
-    colours = [group.colour for group in groups]
-    labels = [group.label for group in groups]
     axes.hist(
         [edges[:-1]] * len(groups),
         weights=counts,
         bins=edges.tolist(),
         stacked=True,
-        color=colours,
-        label=labels,
+        color=[group.colour for group in groups],
+        label=[group.label for group in groups],
         linewidth=0,
     )
     _format_time_axis(axes, groups, limits_ms, label)
-    _place_legend(figure, axes, groups)
+    _place_legend(figure, groups)
     return figure
 
 
@@ -124,37 +122,33 @@ def tails(groups: Sequence[Group], limits_ms: tuple[float, float], label: str) -
     axes.set_ylim(bottom=0.7)
     axes.yaxis.set_major_formatter(FuncFormatter(lambda value, _position: f"{value:.0f}"))
     axes.yaxis.set_minor_locator(NullLocator())
-    _place_legend(figure, axes, groups)
+    _place_legend(figure, groups)
     return figure
 
 
 def _histogram_figure(groups: Sequence[Group]) -> tuple[Figure, Axes]:
     """Create the figure and axes of a histogram, with room for a legend below."""
-    legend_in = (
-        LEGEND_ROW_IN * legend_rows(groups, _columns(groups)) if _needs_legend(groups) else 0.0
-    )
+    columns = _columns(groups)
+    legend_in = LEGEND_ROW_IN * legend_rows(groups, columns) if columns else 0.0
     bottom_in = BOTTOM_IN + legend_in
     return _figure(HEIGHT_IN + legend_in, left_in=0.5, top_in=0.34, bottom_in=bottom_in)
 
 
-def _needs_legend(groups: Sequence[Group]) -> bool:
-    """Return whether there are several groups, but few enough to distinguish by colour."""
-    return 1 < len(groups) <= LEGEND_MAX
-
-
 def _columns(groups: Sequence[Group]) -> int:
+    """Return the legend's columns; 0 for one group, or for too many to distinguish by colour."""
+    if not 1 < len(groups) <= LEGEND_MAX:
+        return 0
     return legend_columns([group.label for group in groups], LEGEND_SIZE, WIDTH_IN - RIGHT_IN)
 
 
-def _place_legend(figure: Figure, axes: Axes, groups: Sequence[Group]) -> None:
+def _place_legend(figure: Figure, groups: Sequence[Group]) -> None:
     """Add a legend below the axes if the groups need one."""
-    if _needs_legend(groups):
+    if columns := _columns(groups):
         add_legend(
             figure,
-            *legend_entries(axes),
             loc="lower left",
             bbox_to_anchor=(0.0, 0.0),
-            ncols=_columns(groups),
+            ncols=columns,
             handlelength=0.8,
             columnspacing=1.0,
             fontsize=LEGEND_SIZE,
@@ -191,15 +185,7 @@ def over_time(
     figure, axes = _rows_figure(names, 0.8, min_left_in=0.62, top_in=0.36)
     share, cells = worst_cells(share)
     end_s = limits_s[0] + share.shape[1] * cells * bin_s
-    image = axes.imshow(
-        np.ma.masked_invalid(share),
-        aspect="auto",
-        interpolation="nearest",
-        origin="lower",
-        cmap=MISSED,
-        norm=PowerNorm(SHARE_GAMMA, 0.0, 1.0),
-        extent=(limits_s[0], end_s, -0.5, len(names) - 0.5),
-    )
+    image = draw_missed_shares(axes, share, (limits_s[0], end_s), PowerNorm(SHARE_GAMMA, 0.0, 1.0))
     axes.set_xlim(limits_s)
     axes.set_xlabel("Time (s)")
     _draw_colour_bar(figure, image, "missed", COLOUR_BAR_TICKS)
@@ -315,16 +301,7 @@ def ranges(
         )
     maxima = [distribution.maximum for _name, distribution in rows]
     axes.plot(maxima, range(len(rows)), "|", color=INK, markersize=5.0, label="max")
-    add_legend(
-        axes,
-        loc="lower right",
-        bbox_to_anchor=(1.0, 1.0),
-        ncols=4,
-        borderaxespad=0.0,
-        handletextpad=0.2,
-        columnspacing=1.0,
-        handlelength=1.0,
-    )
+    legend_above(axes, 4, borderaxespad=0.0, handletextpad=0.2, columnspacing=1.0, handlelength=1.0)
     log_ms_axis(axes, limits_ms)
     axes.set_ylim(-0.6, len(rows) - 0.4)
     axes.grid(visible=True, axis="x", color=PALE, linewidth=0.4)
@@ -352,7 +329,6 @@ def deliveries(rows: Mapping[str, LinkCounts]) -> Figure:
     axes.xaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
     add_legend(
         figure,
-        *legend_entries(axes),
         loc="upper left",
         bbox_to_anchor=(0.01, 1.0),
         ncols=max(columns, 1),
@@ -381,9 +357,8 @@ def _figure(
     height_in: float, *, left_in: float, top_in: float, bottom_in: float = BOTTOM_IN
 ) -> tuple[Figure, Axes]:
     figure = Figure(figsize=(WIDTH_IN, height_in), dpi=DOTS_PER_INCH)
-    width = (WIDTH_IN - left_in - RIGHT_IN) / WIDTH_IN
-    height = (height_in - bottom_in - top_in) / height_in
-    return figure, figure.add_axes((left_in / WIDTH_IN, bottom_in / height_in, width, height))
+    box = left_in, WIDTH_IN - left_in - RIGHT_IN
+    return figure, axes_at(figure, box, bottom_in, height_in - bottom_in - top_in)
 
 
 def _rows_figure(

@@ -14,9 +14,8 @@ from decmesh.plots.figures import WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.plots.limit_lines import draw_limits
 from decmesh.plots.signal_steps import Steps
-from decmesh.plots.text_size import legend_columns, legend_rows, names_width_in
+from decmesh.plots.text_size import legend_columns, legend_rows
 from decmesh.report.charts import strips
-from decmesh.report.charts.timeline import lane_names
 from decmesh.report.limits import on_signal
 from decmesh.report.runs import ReportedRun, by_leg
 
@@ -42,17 +41,16 @@ def signal_chart(
     run: ReportedRun, panels: Mapping[str, Panel], limits: Mapping[str, Range], time_s: Range
 ) -> Figure:
     """Draw a panel for each name in `limits`. The run must have at least one of them."""
-    lanes, tick_s = lane_names(run.analysis.spans), run.recording.trajectory.tick_s
+    spans, tick_s = run.analysis.spans, run.recording.trajectory.tick_s
     legs = [leg for leg in by_leg([run]) if leg.epochs is not None]
-    left_in = names_width_in([*run.joints, *lanes], strips.ROW_SIZE, strips.LEFT_IN)
+    left_in = strips.left_margin_in(run.joints, spans)
     plot_in = WIDTH_IN - left_in - strips.RIGHT_IN
     boards = sorted({board for name in limits for board in panels.get(name, ())})
     labels = [run.joints[board] for board in boards]
     columns = legend_columns(labels, strips.TITLE_SIZE, plot_in)
     heights = [LEGEND_ROW_IN * legend_rows(labels, columns), *[PANEL_IN] * len(limits)]
     heights += [strips.BOARD_ROW_IN * (len(leg.joints) + 1) for leg in legs]
-    heights += [strips.LANE_IN * len(lanes)] * bool(lanes)
-    key, *rows = strips.stacked_panels(heights, time_s, left_in)
+    figure, (key, *rows) = strips.stacked_panels(heights, time_s, left_in, spans, tick_s)
     key.set_axis_off()
     styles = {board: _style(board, order) for order, board in enumerate(boards)}
     handles = [Line2D([], [], **style) for style in styles.values()]
@@ -63,10 +61,7 @@ def signal_chart(
         draw_limits(axes, on_signal(run.limits, name))
     for axes, leg in zip(rows[len(limits) :], legs, strict=False):
         strips.draw_winners(axes, strips.Strips(leg.recording, leg.epochs, ()))
-    if lanes:
-        strips.draw_lanes(rows[-1], run.analysis.spans, tick_s)
-    assert isinstance(key.figure, Figure)
-    return key.figure
+    return figure
 
 
 def _style(board: int, order: int) -> Style:

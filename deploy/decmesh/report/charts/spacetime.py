@@ -20,7 +20,7 @@ from matplotlib.lines import Line2D
 from decmesh.metrics.network.election_latency import agreement_text
 from decmesh.metrics.network.link_counts import MISSED
 from decmesh.plots.drawing import INK, PALE, board_colour
-from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
+from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN, axes_at
 from decmesh.plots.legends import add_legend
 from decmesh.plots.text_size import legend_columns, legend_rows, names_width_in, width_in, wrapped
 from decmesh.recording.arrays import LinkHistory, Recording
@@ -136,14 +136,7 @@ def spacetime(scene: Scene) -> Figure:
     row_in = min(0.22 if scene.dense else 0.62, (HEIGHT_IN_MAX - top_in - bottom_in) / boards)
     height_in = top_in + bottom_in + row_in * boards
     figure = Figure(figsize=(WIDTH_IN, height_in), dpi=DOTS_PER_INCH)
-    axes = figure.add_axes(
-        (
-            left_in / WIDTH_IN,
-            bottom_in / height_in,
-            plot_in / WIDTH_IN,
-            row_in * boards / height_in,
-        )
-    )
+    axes = axes_at(figure, (left_in, plot_in), bottom_in, row_in * boards)
     axes.set(xlim=(-0.06 * scene.right, scene.right), ylim=(-0.5, boards - 0.5))
     for board in range(boards):
         _draw_board(axes, scene, board, scene.right / plot_in)
@@ -294,10 +287,7 @@ def _adopted(scene: Scene, row: int, sender: int, received_column: int, receiver
     if trajectory.epoch[received_row, receiver] != scene.epochs.number[scene.row]:
         return False
     sent = trajectory.candidate[row, sender]
-    current, previous = (
-        trajectory.candidate[received_row, receiver],
-        trajectory.candidate[received_row - 1, receiver],
-    )
+    current, previous = trajectory.candidate[[received_row, received_row - 1], receiver]
     return bool(current == sent != previous)
 
 

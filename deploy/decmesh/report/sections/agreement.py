@@ -1,17 +1,15 @@
 """The report's section on consensus: rounds, simulated and wall-clock latency, and traffic."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
+from functools import partial
 
 import numpy as np
 from matplotlib.figure import Figure as Drawing
 
 from decmesh.metrics.network.latency import PERCENTILES
-from decmesh.plots.drawing import board_colour
-from decmesh.recording.changing_body import used_joints
 from decmesh.recording.epochs import NOT_KNOWN
 from decmesh.report.charts import distributions as charts
-from decmesh.report.charts.distributions import Group, log_limits
-from decmesh.report.page import Block, Figure, PageTable, Section
+from decmesh.report.page import Block, PageTable, Section
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, remarks
 from decmesh.report.sections.run_table import (
@@ -21,8 +19,9 @@ from decmesh.report.sections.run_table import (
     SPREAD_HEADER,
     percentile_cell,
     run_table,
-    spread_cells,
+    times_table,
 )
+from decmesh.report.sections.time import board_histograms
 from decmesh.tabular.columns import Floats
 from decmesh.tabular.percentiles import percentiles
 from decmesh.text.consensus_rows import leader_figures
@@ -59,12 +58,20 @@ def agreement(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
                 "reports its own estimate. A round takes one tick."
             ),
         ),
-        *_decision_figures(timed, pictures),
+        *board_histograms(
+            "decisions",
+            {run: [*_decisions_ms(run).T] for run in timed},
+            pictures,
+            partial(charts.histogram, label="Wall time to decision (ms)"),
+            title="Wall time to decision",
+            reading=(
+                "Histogram of the wall time from the start of an election to each board's "
+                "decision (log scale). Dashed lines mark percentiles."
+            ),
+        ),
+        *_rounds_table(runs, electing),
+        *_decision_table(runs, timed),
     ]
-    if electing:
-        blocks.append(_rounds_table(runs, electing))
-    if timed:
-        blocks.append(_decision_table(runs, timed))
     blocks += remarks(runs, [run for run in electing if not run.timed], NO_WALL_TIME)
     without_elections = [run for run in lockstep if run not in electing]
     blocks += remarks(runs, without_elections, "This run has no completed elections.")
@@ -72,7 +79,7 @@ def agreement(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     return Section("agreement", "Consensus rounds and latency", blocks)
 
 
-def _leader_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
+def _leader_tables(runs: Sequence[ReportedRun]) -> list[PageTable]:
     rows = []
     for run in runs:
         leader = run.analysis.leader_summary
@@ -80,19 +87,18 @@ def _leader_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
             counts = leader.time_to_leader_samples, leader.time_to_leader_lower_bound_samples
             cells = [*leader_figures(leader).values(), *(f"{count:,}" for count in counts)]
             rows.append((run, ["time to leader, simulated (ms)", *cells]))
-    if rows:
-        yield run_table(
-            runs,
-            "Time to leader",
-            "Time from the start of each epoch to the first correct decision, in its election or "
-            "a later one, so failed elections count. If none follows, the sample is the time to "
-            "the end of the run, a lower bound; ≥ marks the figures that depend on one.",
-            ["quantity", "p50", "p99", "max", "epochs", "lower bounds"],
-            rows,
-        )
+    return run_table(
+        runs,
+        "Time to leader",
+        "Time from the start of each epoch to the first correct decision, in its election or "
+        "a later one, so failed elections count. If none follows, the sample is the time to "
+        "the end of the run, a lower bound; ≥ marks the figures that depend on one.",
+        ["quantity", "p50", "p99", "max", "epochs", "lower bounds"],
+        rows,
+    )
 
 
-def _latency_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
+def _latency_tables(runs: Sequence[ReportedRun]) -> list[PageTable]:
     rows = []
     for run in runs:
         elections, latency = run.analysis.elections, run.analysis.latency_summary
@@ -106,17 +112,16 @@ def _latency_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
                 rows.append((run, [label + pacing, *cells, covered]))
             elif not key.startswith("wall_"):
                 rows.append((run, [label, NONE, NONE, NONE, covered]))
-    if rows:
-        yield run_table(
-            runs,
-            "Latency and traffic per election",
-            "Time from the start of an election until all boards agreed, and until the last had "
-            "decided. An election without agreement or decision ranks last, as “never”. One in "
-            "which the plant paused or waited for a process has no wall-clock time. Messages are "
-            "link frames that carried a vote, or wireless broadcasts.",
-            ["quantity", "p50", "p99", "max", "elections"],
-            rows,
-        )
+    return run_table(
+        runs,
+        "Latency and traffic per election",
+        "Time from the start of an election until all boards agreed, and until the last had "
+        "decided. An election without agreement or decision ranks last, as “never”. One in "
+        "which the plant paused or waited for a process has no wall-clock time. Messages are "
+        "link frames that carried a vote, or wireless broadcasts.",
+        ["quantity", "p50", "p99", "max", "elections"],
+        rows,
+    )
 
 
 def _rounds_matrix(run: ReportedRun) -> Drawing:
@@ -125,39 +130,13 @@ def _rounds_matrix(run: ReportedRun) -> Drawing:
     return charts.rounds_matrix(run.epochs, run.joints, rounds)
 
 
-def _decision_figures(timed: Sequence[ReportedRun], pictures: Pictures) -> list[Figure]:
-    latency_ms = {run: _decisions_ms(run) for run in timed}
-    limits_ms = log_limits(list(latency_ms.values()))
-    if limits_ms is None:
-        return []
-
-    def draw(run: ReportedRun) -> Drawing:
-        boards = len(run.joints)
-        groups = [
-            Group(run.joints[board], board_colour(board, boards), latency_ms[run][:, board])
-            for board in used_joints(run.recording.trajectory)
-        ]
-        return charts.histogram(groups, limits_ms, "Wall time to decision (ms)")
-
-    return pictures.add_per_run(
-        "decisions",
-        timed,
-        draw,
-        title="Wall time to decision",
-        reading=(
-            "Histogram of the wall time from the start of an election to each board's decision "
-            "(log scale). Dashed lines mark percentiles."
-        ),
-    )
-
-
 def _decisions_ms(run: ReportedRun) -> Floats:
     assert run.analysis.decisions_ns is not None
     latency_ms: Floats = run.analysis.decisions_ns / NS_PER_MS
     return latency_ms
 
 
-def _rounds_table(runs: Sequence[ReportedRun], electing: Sequence[ReportedRun]) -> PageTable:
+def _rounds_table(runs: Sequence[ReportedRun], electing: Sequence[ReportedRun]) -> list[PageTable]:
     rows = []
     for run in electing:
         assert run.epochs is not None
@@ -183,18 +162,16 @@ def _rounds_table(runs: Sequence[ReportedRun], electing: Sequence[ReportedRun]) 
     )
 
 
-def _decision_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> PageTable:
-    rows = []
-    for run in timed:
-        latency_ms = _decisions_ms(run)
-        by_board = [(joint, latency_ms[:, board]) for board, joint in enumerate(run.joints)]
-        for name, values in [*by_board, ("all boards", latency_ms)]:
-            rows.append((run, [name, *spread_cells(values, ".3f")]))
-    return run_table(
+def _decision_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> list[PageTable]:
+    latency_ms = {run: _decisions_ms(run) for run in timed}
+    return times_table(
         runs,
         "Wall time to decision per board (ms)",
         "Wall time from the start of an election to the board's decision. Without a shared "
         "clock, it is measured until the plant received the board's response.",
-        ["board", *SPREAD_HEADER],
-        rows,
+        "board",
+        {
+            run: [*zip(run.joints, ms.T, strict=True), (ALL_BOARDS, ms)]
+            for run, ms in latency_ms.items()
+        },
     )

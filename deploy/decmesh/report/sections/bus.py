@@ -39,34 +39,32 @@ def bus(runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None) -> I
     if has_lines:
         lines = [(run, _line_cells(line)) for run in with_bus for line in buses[run].lines]
         reading = "Only frames on the same line compete. The peak is that of any 100 ms."
-        blocks.append(run_table(runs, "Lines", reading, LINE_HEADER, lines, last_is_text=True))
+        blocks += run_table(runs, "Lines", reading, LINE_HEADER, lines, last_is_text=True)
     chosen = {run: chosen_elections(by_leg([run])[0], epoch) for run in with_bus}
     for occurrence in occurrences(chosen):
         blocks += _elections(pictures, occurrence)
-    blocks.append(
-        run_table(
-            runs,
-            "Frames on the bus (times in ms)",
-            "Delay is the time from queuing to arrival, and a gap is a time without any arrival. "
-            "Link faults, such as loss, act after the bus and are not counted here.",
-            [*HEADER, *["line"] * has_lines],
-            [
-                (run, _cells(link) + [link.line] * has_lines)
-                for run in with_bus
-                for link in buses[run].links
-            ],
-            last_is_text=has_lines,
-        )
+    blocks += run_table(
+        runs,
+        "Frames on the bus (times in ms)",
+        "Delay is the time from queuing to arrival, and a gap is a time without any arrival. "
+        "Link faults, such as loss, act after the bus and are not counted here.",
+        [*HEADER, *["line"] * has_lines],
+        [
+            (run, _cells(link) + [link.line] * has_lines)
+            for run in with_bus
+            for link in buses[run].links
+        ],
+        last_is_text=has_lines,
     )
     yield Section("bus", "Bus", blocks)
 
 
-def _elections(pictures: Pictures, occurrence: Occurrence) -> list[Block]:
+def _elections(pictures: Pictures, occurrence: Occurrence) -> Sequence[Block]:
     votes = {
         run: range(scene.first_tick, scene.first_tick + scene.ticks)
         for run, scene in occurrence.scenes.items()
     }
-    figures = pictures.add_per_run(
+    return pictures.add_per_run(
         f"bus-election{occurrence.file_suffix}",
         [*votes],
         lambda run: bus_timeline(run.recording, _history(run), votes[run]),
@@ -79,7 +77,6 @@ def _elections(pictures: Pictures, occurrence: Occurrence) -> list[Block]:
         ),
         wide=True,
     )
-    return [*figures]
 
 
 def _history(run: ReportedRun) -> BusHistory:

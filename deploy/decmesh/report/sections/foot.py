@@ -9,7 +9,7 @@ from decmesh.metrics.posture.foot_margin import cop_m
 from decmesh.plots.decimation import min_max
 from decmesh.plots.drawing import INK, time_limits_s
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
-from decmesh.plots.legends import add_legend, legend_entries
+from decmesh.plots.legends import add_legend
 from decmesh.recording.posture import sole_ends_m
 from decmesh.recording.trajectory import Trajectory
 from decmesh.report.page import Block
@@ -61,7 +61,7 @@ def foot(runs: Sequence[ReportedRun], pictures: Pictures) -> list[Block]:
             ),
             wide=True,
         ),
-        run_table(
+        *run_table(
             runs,
             "Tipping margin",
             "Minimum distance from the centre of pressure to an edge of the sole (0 if the foot "
@@ -106,7 +106,7 @@ def draw_foot(run: ReportedRun) -> Figure:
     axes.set_xlim(time_limits_s(trajectory))
     axes.set_xlabel("Time (s)")
     axes.set_ylabel("Forward (mm)")
-    add_legend(figure, *legend_entries(axes), loc="outside upper right", ncols=3)
+    add_legend(figure, loc="outside upper right", ncols=3)
     return figure
 
 

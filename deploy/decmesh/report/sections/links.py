@@ -19,10 +19,9 @@ from decmesh.report.sections.run_table import (
     NO_BARRIER,
     NO_WALL_TIME,
     NONE,
-    SPREAD_HEADER,
     in_ms,
     run_table,
-    spread_cells,
+    times_table,
 )
 from decmesh.tabular.column_statistics import matching_rows
 from decmesh.tabular.columns import Floats
@@ -86,10 +85,17 @@ def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         ),
     ]
     if linked:
-        blocks += [_links_table(runs, linked), *_rejected_table(runs), *_reconnections(runs)]
+        blocks += [*_links_table(runs, linked), *_rejected_table(runs), *_reconnections(runs)]
     blocks += remarks(runs, [run for run in linked if len(_unlisted(run)) > 1], SUMMED)
-    if latencies:
-        blocks.append(_latency_table(runs, latencies))
+    blocks += times_table(
+        runs,
+        "One-way latency (ms)",
+        "Latency percentiles of each directed link, over the frames that have timestamps. A frame "
+        "sent before its receiver was plugged in does not count.",
+        "link",
+        latencies,
+        folded_above=LINK_ROWS_MAX,
+    )
     blocks += remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER)
     single_board = [run for run in runs if not run.analysis.link_counts and not run.in_realtime]
     blocks += remarks(runs, single_board, "A robot with one board has no links.")
@@ -171,7 +177,7 @@ def range_figures(
     )
 
 
-def _links_table(runs: Sequence[ReportedRun], linked: Sequence[ReportedRun]) -> PageTable:
+def _links_table(runs: Sequence[ReportedRun], linked: Sequence[ReportedRun]) -> list[PageTable]:
     used = listed_statuses(link for run in linked for link in run.analysis.link_counts)
     rows = [
         (
@@ -210,14 +216,12 @@ def _rejected_table(runs: Sequence[ReportedRun]) -> list[PageTable]:
         )
         if (rejected := Counter(total) - Counter(expected))
     ]
-    if not rows:
-        return []
     reading = (
         "Rejected frames that no injected fault explains, by reason. They indicate an unknown "
         "sender, a real network problem, or retransmissions after a plug beside a Zenoh subscriber."
     )
     header = ["board", "rejected"]
-    return [run_table(runs, "Unexpected rejected frames", reading, header, rows, last_is_text=True)]
+    return run_table(runs, "Unexpected rejected frames", reading, header, rows, last_is_text=True)
 
 
 def _reconnections(runs: Sequence[ReportedRun]) -> Iterator[Block]:
@@ -236,25 +240,6 @@ def _reconnections(runs: Sequence[ReportedRun]) -> Iterator[Block]:
                 f"receivers discard the outdated ones. Frames discarded: {', '.join(counts)}."
             )
             yield from remarks(runs, [run], text)
-
-
-def _latency_table(
-    runs: Sequence[ReportedRun], latencies: dict[ReportedRun, list[tuple[str, Floats]]]
-) -> PageTable:
-    rows = [
-        (run, [name, *spread_cells(latencies_ms, ".3f")])
-        for run in runs
-        for name, latencies_ms in latencies.get(run, [])
-    ]
-    return run_table(
-        runs,
-        "One-way latency (ms)",
-        "Latency percentiles of each directed link, over the frames that have timestamps. A frame "
-        "sent before its receiver was plugged in does not count.",
-        ["link", *SPREAD_HEADER],
-        rows,
-        folded=len(rows) > LINK_ROWS_MAX,
-    )
 
 
 def _reasons(rejected: dict[str, int]) -> str:

@@ -30,7 +30,7 @@ def microcontrollers(runs: Sequence[ReportedRun]) -> Iterator[Section]:
         [(run, [joint, *_profile_cells(load)]) for run, joint, load in boards],
         last_is_text=True,
     )
-    yield Section("mcu", "Microcontrollers", [loads, profiles])
+    yield Section("mcu", "Microcontrollers", loads + profiles)
 
 
 def _profile_cells(load: McuLoad) -> list[str]:

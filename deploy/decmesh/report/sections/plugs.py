@@ -35,8 +35,8 @@ def plugs(runs: Sequence[ReportedRun]) -> Iterator[Section]:
         "correct election (ms)",
         "module",
     ]
-    table = run_table(runs, "Start-up times", caption, header, rows, last_is_text=True)
-    yield Section("plugs", "Hot-plug", [table])
+    tables = run_table(runs, "Start-up times", caption, header, rows, last_is_text=True)
+    yield Section("plugs", "Hot-plug", tables)
 
 
 def _cells(plug: PlugTiming, tick_s: float) -> list[str]:

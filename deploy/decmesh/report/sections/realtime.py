@@ -1,22 +1,28 @@
 """The report's section on realtime runs: deadlines, data ages and elections."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
+from functools import partial
 
 import numpy as np
 from matplotlib.figure import Figure as Drawing
 
 from decmesh.metrics.network.latency import spread
-from decmesh.plots.drawing import board_colour, time_limits_s
-from decmesh.recording.changing_body import used_joints
+from decmesh.plots.drawing import time_limits_s
 from decmesh.recording.epochs import NOT_KNOWN
 from decmesh.recording.realtime_times import RealtimeBoardTimes, RealtimeTimes
 from decmesh.report.charts import distributions as charts
-from decmesh.report.charts.distributions import Group, log_limits
 from decmesh.report.page import Block, Figure, PageTable, Remark, Section
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, by_leg, remarks
 from decmesh.report.sections.links import range_figures
-from decmesh.report.sections.run_table import NONE, SPREAD_HEADER, run_table, spread_cells
+from decmesh.report.sections.run_table import (
+    NONE,
+    SPREAD_HEADER,
+    run_table,
+    spread_cells,
+    times_table,
+)
+from decmesh.report.sections.time import board_histograms
 from decmesh.tabular.column_statistics import integer_sum
 from decmesh.tabular.columns import Floats, blocks
 from decmesh.text.realtime_table import verdict
@@ -24,21 +30,20 @@ from decmesh.text.realtime_table import verdict
 POLICIES = {"skip": "skip", "catch-up": "catch up (at most 10 periods)"}
 BIN_S = 0.1
 """The bin width for counting missed deadlines."""
-TimesSelector = Callable[[RealtimeBoardTimes], Floats]
 
 
 def realtime(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     """Build the section for the realtime runs."""
     realtime_runs = [run for run in runs if run.in_realtime]
+    electing = [run for run in realtime_runs if run.scenario.election.enabled]
     blocks: list[Block] = [
         *_verdicts(runs, realtime_runs),
         *_missed_figures(realtime_runs, pictures),
-        *_histograms(
+        *board_histograms(
             "loop-periods",
-            realtime_runs,
+            {run: [board.period_ms for board in _times(run).boards] for run in realtime_runs},
             pictures,
-            lambda board: board.period_ms,
-            label="Loop period (ms)",
+            partial(charts.tails, label="Loop period (ms)"),
             title="Control loop period",
             reading=(
                 "Histogram of the time between loop iterations (log-log). A loop that keeps its "
@@ -46,12 +51,11 @@ def realtime(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
                 "skipped iterations."
             ),
         ),
-        *_histograms(
+        *board_histograms(
             "computing",
-            realtime_runs,
+            {run: [board.busy_ms for board in _times(run).boards] for run in realtime_runs},
             pictures,
-            lambda board: board.busy_ms,
-            label="Wake-up to torque command (ms)",
+            partial(charts.tails, label="Wake-up to torque command (ms)"),
             title="Compute time per iteration",
             reading=(
                 "Histogram of the time from wake-up until the torque was sent, including "
@@ -59,12 +63,11 @@ def realtime(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
             ),
         ),
         *_age_figures(realtime_runs, pictures),
-        *_histograms(
+        *board_histograms(
             "realtime-decisions",
-            [run for run in realtime_runs if run.scenario.election.enabled],
+            {run: [board.decision_ms for board in _times(run).boards] for run in electing},
             pictures,
-            lambda board: board.decision_ms,
-            label="Consensus latency (ms)",
+            partial(charts.tails, label="Consensus latency (ms)"),
             title="Consensus latency in realtime",
             reading=(
                 "Histogram of the time from the start of an election to the decision, on each "
@@ -72,9 +75,9 @@ def realtime(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
                 "and the compute time."
             ),
         ),
-        _deadline_table(runs, realtime_runs),
-        _loop_table(runs, realtime_runs),
-        _age_table(runs, realtime_runs),
+        *_deadline_table(runs, realtime_runs),
+        *_loop_table(runs, realtime_runs),
+        *_age_table(runs, realtime_runs),
         *_election_tables(runs, realtime_runs),
     ]
     blocks += remarks(
@@ -135,31 +138,6 @@ def _missed_shares(board: RealtimeBoardTimes, start_s: float, end_s: float) -> F
     return share
 
 
-def _histograms(
-    name: str,
-    realtime_runs: Sequence[ReportedRun],
-    pictures: Pictures,
-    select: TimesSelector,
-    *,
-    label: str,
-    title: str,
-    reading: str,
-) -> list[Figure]:
-    """Add a histogram of one quantity for every run, with one line per board."""
-    limits_ms = log_limits([select(board) for run in realtime_runs for _, board in _boards(run)])
-    if limits_ms is None:
-        return []
-
-    def draw(run: ReportedRun) -> Drawing:
-        groups = [
-            Group(run.joints[i], board_colour(i, len(run.joints)), select(_times(run).boards[i]))
-            for i in used_joints(run.recording.trajectory)
-        ]
-        return charts.tails(groups, limits_ms, label)
-
-    return pictures.add_per_run(name, realtime_runs, draw, title=title, reading=reading)
-
-
 def _ages(run: ReportedRun) -> Iterator[tuple[str, Floats]]:
     """Yield the name and the ages at use of every input of the boards and the plant."""
     for joint, board in _boards(run):
@@ -185,7 +163,9 @@ def _age_figures(realtime_runs: Sequence[ReportedRun], pictures: Pictures) -> li
     )
 
 
-def _deadline_table(runs: Sequence[ReportedRun], realtime_runs: Sequence[ReportedRun]) -> PageTable:
+def _deadline_table(
+    runs: Sequence[ReportedRun], realtime_runs: Sequence[ReportedRun]
+) -> list[PageTable]:
     rows = []
     for run in realtime_runs:
         policy = POLICIES[_times(run).policy]
@@ -217,45 +197,42 @@ def _deadline_table(runs: Sequence[ReportedRun], realtime_runs: Sequence[Reporte
     )
 
 
-def _loop_table(runs: Sequence[ReportedRun], realtime_runs: Sequence[ReportedRun]) -> PageTable:
-    rows = []
-    for run in realtime_runs:
-        for joint, board in _boards(run):
-            for name, values_ms in (
-                ("period", board.period_ms),
-                ("wake-up latency", board.wake_late_ms),
-                ("compute time", board.busy_ms),
-            ):
-                rows.append((run, [f"{joint}: {name}", *spread_cells(values_ms, ".3f")]))
-    return run_table(
+def _loop_times(run: ReportedRun) -> Iterator[tuple[str, Floats]]:
+    for joint, board in _boards(run):
+        yield f"{joint}: period", board.period_ms
+        yield f"{joint}: wake-up latency", board.wake_late_ms
+        yield f"{joint}: compute time", board.busy_ms
+
+
+def _loop_table(
+    runs: Sequence[ReportedRun], realtime_runs: Sequence[ReportedRun]
+) -> list[PageTable]:
+    return times_table(
         runs,
         "Loop timing (ms)",
         "Period: time between iterations. Wake-up latency: from the scheduled to the actual "
         "start. Compute time: from wake-up until the torque was sent, including preemption.",
-        ["quantity", *SPREAD_HEADER],
-        rows,
+        "quantity",
+        {run: _loop_times(run) for run in realtime_runs},
     )
 
 
-def _age_table(runs: Sequence[ReportedRun], realtime_runs: Sequence[ReportedRun]) -> PageTable:
-    rows = [
-        (run, [name, *spread_cells(ages_ms, ".3f")])
-        for run in realtime_runs
-        for name, ages_ms in _ages(run)
-    ]
-    return run_table(
+def _age_table(
+    runs: Sequence[ReportedRun], realtime_runs: Sequence[ReportedRun]
+) -> list[PageTable]:
+    return times_table(
         runs,
         "Data age (ms)",
         "Age of the observation and of each neighbour's latest frame at the start of an "
         "iteration, and age of the applied torque command at each plant tick.",
-        ["input", *SPREAD_HEADER],
-        rows,
+        "input",
+        {run: _ages(run) for run in realtime_runs},
     )
 
 
 def _election_tables(
     runs: Sequence[ReportedRun], realtime_runs: Sequence[ReportedRun]
-) -> Iterator[PageTable]:
+) -> list[PageTable]:
     rows = []
     parts = [(run, part) for run in realtime_runs for part in by_leg([run])]
     for run, part in parts:
@@ -270,13 +247,12 @@ def _election_tables(
             missed = f"{len(board.decision_ms) - decided:,}"
             counts = [f"{decided:,}", missed] if board.traced else [NONE, NONE]
             cells = [joint, *counts, rounds_text]
-            rows.append((run, [*cells, *spread_cells(board.decision_ms, ".3f")[1:]]))
-    if rows:
-        yield run_table(
-            runs,
-            "Elections and consensus latency (ms)",
-            "Elections that each board completed or missed, rounds until it held the agreed "
-            "value (median / max), and time from the start of the election to its decision.",
-            ["board", "decided", "missed", "rounds", *SPREAD_HEADER[1:]],
-            rows,
-        )
+            rows.append((run, [*cells, *spread_cells(board.decision_ms)[1:]]))
+    return run_table(
+        runs,
+        "Elections and consensus latency (ms)",
+        "Elections that each board completed or missed, rounds until it held the agreed "
+        "value (median / max), and time from the start of the election to its decision.",
+        ["board", "decided", "missed", "rounds", *SPREAD_HEADER[1:]],
+        rows,
+    )

@@ -1,9 +1,9 @@
 """Tables with a few rows per run, and the formatting of distributions and missing values."""
 
-from collections.abc import Sequence
-from math import isinf
+from collections.abc import Iterable, Mapping, Sequence
+from math import inf, isinf
 
-from decmesh.metrics.network.latency import Distribution, spread
+from decmesh.metrics.network.latency import spread
 from decmesh.recording.epochs import NEVER
 from decmesh.report.page import PageTable
 from decmesh.report.runs import ReportedRun
@@ -28,11 +28,11 @@ def run_table(
     last_is_text: bool = False,
     notes: Sequence[tuple[str, str]] = (),
     folded: bool = False,
-) -> PageTable:
-    """Build a table. In a report of several runs, an extra first column names the run."""
+) -> list[PageTable]:
+    """Build a table unless it has no rows. With several runs, a first column names the run."""
     several = len(runs) > 1
     text_columns = {*range(1 + several), *([len(header) - 1 + several] if last_is_text else [])}
-    return PageTable(
+    table = PageTable(
         title,
         reading,
         [*["run"] * several, *header],
@@ -41,6 +41,22 @@ def run_table(
         text_columns=frozenset(text_columns),
         folded=folded,
     )
+    return [table] if rows else []
+
+
+def times_table(
+    runs: Sequence[ReportedRun],
+    title: str,
+    reading: str,
+    subject: str,
+    times_ms: Mapping[ReportedRun, Iterable[tuple[str, Floats]]],
+    *,
+    folded_above: float = inf,
+) -> list[PageTable]:
+    """Tabulate the percentiles of each run's named times. `subject` heads the names."""
+    rows = [(run, [name, *spread_cells(ms)]) for run in times_ms for name, ms in times_ms[run]]
+    header = [subject, *SPREAD_HEADER]
+    return run_table(runs, title, reading, header, rows, folded=len(rows) > folded_above)
 
 
 def in_ms(values_ns: Floats) -> Floats:
@@ -53,10 +69,9 @@ def percentile_cell(value: float, digits: str) -> str:
     return NEVER if isinf(value) else format(value, digits)
 
 
-def spread_cells(values: Floats, digits: str) -> list[str]:
+def spread_cells(values: Floats) -> list[str]:
     """Format the sample count and percentiles of `values` as cells under `SPREAD_HEADER`."""
-    distribution: Distribution | None = spread(values)
-    if distribution is None:
+    if (distribution := spread(values)) is None:
         return ["0", *[NONE] * 4]
-    cells = (percentile_cell(value, digits) for value in distribution[1:])
+    cells = (percentile_cell(value, ".3f") for value in distribution[1:])
     return [f"{distribution.samples:,}", *cells]

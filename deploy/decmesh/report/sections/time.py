@@ -1,11 +1,15 @@
 """The report's section on wall time: tick durations, the slowest board, and process resources."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
+
+from matplotlib.figure import Figure as Drawing
 
 from decmesh.metrics.network.latency import gaps_ns, ticks_ns, waits
+from decmesh.plots.drawing import board_colour
+from decmesh.recording.changing_body import used_joints
 from decmesh.report.charts import distributions as charts
 from decmesh.report.charts.distributions import Group, log_limits
-from decmesh.report.page import Block, PageTable, Section
+from decmesh.report.page import Block, Figure, PageTable, Section
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, remarks
 from decmesh.report.sections.run_table import (
@@ -16,7 +20,9 @@ from decmesh.report.sections.run_table import (
     in_ms,
     run_table,
     spread_cells,
+    times_table,
 )
+from decmesh.tabular.columns import Floats
 
 
 def timing_and_resources(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
@@ -51,39 +57,57 @@ def timing_and_resources(runs: Sequence[ReportedRun], pictures: Pictures) -> Sec
                 "bars of similar length."
             ),
         )
-        blocks += [_time_table(runs, timed), _waits_table(runs, timed)]
+        blocks += _time_table(runs, timed) + _waits_table(runs, timed)
         blocks += _resources_table(runs, timed)
     blocks += remarks(runs, [run for run in lockstep if not run.timed], NO_WALL_TIME)
     blocks += remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER)
     return Section("time", "Timing and resources", blocks)
 
 
-def _time_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> PageTable:
-    rows = [
-        (run, [name, *spread_cells(in_ms(values_ns), ".3f")])
-        for run in timed
-        for name, values_ns in (
-            ("tick", ticks_ns(run.recording)),
-            ("between ticks", gaps_ns(run.recording)),
-        )
-    ]
-    return run_table(
+def board_histograms(
+    name: str,
+    times_ms: Mapping[ReportedRun, Sequence[Floats]],
+    pictures: Pictures,
+    chart: Callable[[Sequence[Group], tuple[float, float]], Drawing],
+    **texts: str,
+) -> list[Figure]:
+    """Add a histogram of each run's times, with one group per board, on a common axis."""
+    limits_ms = log_limits([values for by_board in times_ms.values() for values in by_board])
+    if limits_ms is None:
+        return []
+
+    def draw(run: ReportedRun) -> Drawing:
+        groups = [
+            Group(run.joints[i], board_colour(i, len(run.joints)), times_ms[run][i])
+            for i in used_joints(run.recording.trajectory)
+        ]
+        return chart(groups, limits_ms)
+
+    return pictures.add_per_run(name, [*times_ms], draw, **texts)
+
+
+def _time_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> list[PageTable]:
+    intervals = {"tick": ticks_ns, "between ticks": gaps_ns}
+    return times_table(
         runs,
         "Wall time per tick (ms)",
         "During a tick, the boards compute and send. Between ticks, the plant integrates the "
         "body and waits for any board that is being plugged or unplugged.",
-        ["interval", *SPREAD_HEADER],
-        rows,
+        "interval",
+        {
+            run: [(name, in_ms(ns(run.recording))) for name, ns in intervals.items()]
+            for run in timed
+        },
     )
 
 
-def _waits_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> PageTable:
+def _waits_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> list[PageTable]:
     rows = []
     for run in timed:
         run_waits = waits(run.recording)
         for board, joint in enumerate(run.joints):
             share = 100.0 * run_waits.last[board] / max(run_waits.ticks, 1)
-            _samples, *percentiles = spread_cells(in_ms(run_waits.board_lag_ns(board)), ".3f")
+            _samples, *percentiles = spread_cells(in_ms(run_waits.board_lag_ns(board)))
             rows.append(
                 (run, [joint, f"{run_waits.last[board]:,}", f"{share:.1f} %", *percentiles])
             )
@@ -104,15 +128,11 @@ def _resources_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) 
         for name, (cpu_s, memory_mb) in run.recording.processes.items():
             share = f"{100.0 * cpu_s / wall_s:.0f} %" if wall_s and not run.is_excerpt else NONE
             rows.append((run, [name, f"{cpu_s:.2f}", share, f"{memory_mb:.1f}"]))
-    if not rows:
-        return []
-    return [
-        run_table(
-            runs,
-            "CPU and memory per process",
-            "CPU time including start-up, its ratio to the wall time since the release of the "
-            "body, and peak memory.",
-            ["process", "CPU (s)", "CPU / wall time", "memory (MB)"],
-            rows,
-        )
-    ]
+    return run_table(
+        runs,
+        "CPU and memory per process",
+        "CPU time including start-up, its ratio to the wall time since the release of the "
+        "body, and peak memory.",
+        ["process", "CPU (s)", "CPU / wall time", "memory (MB)"],
+        rows,
+    )

@@ -77,7 +77,7 @@ def _feet(
     caption = "Extremes over all ticks, as magnitudes. A load of 0 means that the foot lifted."
     return [
         *figures,
-        run_table(runs, "Extremes of each foot", caption, [*header, "max shift (mm)"], rows),
+        *run_table(runs, "Extremes of each foot", caption, [*header, "max shift (mm)"], rows),
     ]
 
 
@@ -112,28 +112,25 @@ def _holders(
     runs: Sequence[ReportedRun], bipeds: Sequence[ReportedRun], pictures: Pictures
 ) -> list[Block]:
     holding = [run for run in bipeds if run.scenario.holders]
-    blocks: list[Block] = [
-        *pictures.add_per_run(
-            "holders",
-            holding,
-            lambda run: holders_figure(run.recording.trajectory),
-            title="Holders",
-            reading="Angle and applied torque of the roll and yaw joints. The right leg is dashed.",
-            wide=True,
-        )
-    ]
-    if rows := [(run, _holder_cells(run, i)) for run in holding for i in run.scenario.holders]:
-        header = ["holder", "max angle (°)", "max torque (N m)", "limit (N m)", "not driving (s)"]
-        caption = "Largest magnitudes over all ticks, and the time without a board that drives."
-        blocks.append(run_table(runs, "Extremes of each holder", caption, header, rows))
-    return [*blocks, *remarks(runs, [run for run in bipeds if run not in holding], NO_HOLDERS)]
+    figures = pictures.add_per_run(
+        "holders",
+        holding,
+        lambda run: holders_figure(run.recording.trajectory),
+        title="Holders",
+        reading="Angle and applied torque of the roll and yaw joints. The right leg is dashed.",
+        wide=True,
+    )
+    rows = [(run, _holder_cells(run, i)) for run in holding for i in run.scenario.holders]
+    header = ["holder", "max angle (°)", "max torque (N m)", "limit (N m)", "not driving (s)"]
+    caption = "Largest magnitudes over all ticks, and the time without a board that drives."
+    tables = run_table(runs, "Extremes of each holder", caption, header, rows)
+    rigid = [run for run in bipeds if run not in holding]
+    return [*figures, *tables, *remarks(runs, rigid, NO_HOLDERS)]
 
 
 def _holder_cells(run: ReportedRun, board: int) -> list[str]:
-    trajectory, limit_nm = (
-        run.recording.trajectory,
-        run.scenario.boards[board].servo.torque_limit_nm,
-    )
+    trajectory = run.recording.trajectory
+    limit_nm = run.scenario.boards[board].servo.torque_limit_nm
     angle_rad = torque_nm = 0.0
     idle_ticks = 0
     for part in trajectory.blocks():
