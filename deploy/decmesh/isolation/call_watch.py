@@ -183,7 +183,7 @@ class CallWatch:
 
     def _place(self, frame: Frame | None) -> str:
         is_baseline: bool = self.worker_end.published.is_baseline
-        return ", in the baseline" * is_baseline + _at(frame)
+        return ", in the baseline" * is_baseline + (f", at {frame}" if frame else "")
 
     def _repeat_timeout_s(self) -> float:
         if self._code < 0:
@@ -245,10 +245,6 @@ def _custom_frames(stack: list[Frame]) -> tuple[Frame, ...]:
 
 def _custom_frame(stack: list[Frame]) -> Frame | None:
     return next(iter(_custom_frames(stack)), None)
-
-
-def _at(frame: Frame | None) -> str:
-    return f", at {frame}" if frame else ""
 
 
 def _is_debugged() -> bool:

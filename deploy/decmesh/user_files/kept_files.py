@@ -31,11 +31,8 @@ _KEEPING: ContextVar[_Keeping | None] = ContextVar("keeping", default=None)
 @contextmanager
 def keeping_files(folder: Path, log: Log) -> Iterator[None]:
     """Protect the files below a folder that the block writes with `atomic_file`, or discards."""
-    token = _KEEPING.set(_Keeping(folder.absolute(), log))
-    try:
+    with _KEEPING.set(_Keeping(folder.absolute(), log)):
         yield
-    finally:
-        _KEEPING.reset(token)
 
 
 def keep_files_until_exit(folder: Path, log: Log) -> None:

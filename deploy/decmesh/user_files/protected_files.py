@@ -47,11 +47,8 @@ _CURRENT: ContextVar[_Copies] = ContextVar("copies")
 @contextmanager
 def own_reads() -> Iterator[None]:
     """Keep the files that the block reads from counting as inputs of custom code."""
-    token = IS_OWN_READ.set(True)
-    try:
+    with IS_OWN_READ.set(True):
         yield
-    finally:
-        IS_OWN_READ.reset(token)
 
 
 class _Copies:
@@ -250,11 +247,9 @@ def protected_files(scratch: Path | None = None) -> Iterator[None]:
     """Keep the Python and C code in the block from changing or removing existing files."""
     gc.collect()  # The controllers of the first run may write their files when they are freed.
     copies = _Copies(scratch)
-    with ExitStack() as stack:
+    with _CURRENT.set(copies), RUNNER_FOLDERS.set(copies.runner_folders), ExitStack() as stack:
         stack.enter_context(_wrapped_method(logging.FileHandler, "handle", copies.log))
         stack.enter_context(_wrapped_method(subprocess.Popen, "__init__", copies.start))
-        stack.callback(_CURRENT.reset, _CURRENT.set(copies))
-        stack.callback(RUNNER_FOLDERS.reset, RUNNER_FOLDERS.set(copies.runner_folders))
         for table, name, redirect in _redirects(copies):
             if name in table:
                 stack.callback(table.__setitem__, name, table[name])
