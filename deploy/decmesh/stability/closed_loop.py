@@ -17,7 +17,8 @@ eigenvalues of the one-tick transition matrix lie inside the unit circle. Switch
 and the held values that it latches, are analysed in `decmesh.stability.switched`.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import cached_property
 from math import log, pi
@@ -203,6 +204,13 @@ def unsupported(scenario: Scenario) -> str | None:
     if states > STATES_MAX:
         return f"the model has {states:,} states; the limit is {STATES_MAX:,}"
     return None
+
+
+@contextmanager
+def unless_ill_conditioned() -> Iterator[None]:
+    """Leave the block silently if its numbers fail. NumPy's LinAlgError is a ValueError."""
+    with suppress(ArithmeticError, ValueError), np.errstate(all="ignore"):
+        yield
 
 
 def _column(values: Sequence[float]) -> Floats:

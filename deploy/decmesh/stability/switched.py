@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.stability.closed_loop import ClosedLoop, unsupported
+from decmesh.stability.closed_loop import ClosedLoop, unless_ill_conditioned, unsupported
 from decmesh.stability.election_network import BOARDS_MAX, deliveries
 from decmesh.stability.switched_loop import SwitchedLoop
 from decmesh.tabular.columns import Floats
@@ -68,15 +68,13 @@ def switched_stability(
     if reason is not None:
         return SwitchedStability(None, reason)
     loop = ClosedLoop(with_upright_gains(scenario))
-    try:
-        with np.errstate(all="ignore"):
-            if not scenario.election.enabled:
-                dominant = loop.worst(loop.tuning)
-                basis = "elections are disabled; eigenvalues of the linear loop"
-                return SwitchedStability(dominant.stable, basis, dominant.growth_per_s)
-            return _simulated(SwitchedLoop(loop), states_max, flops_max)
-    except ArithmeticError, ValueError:  # numpy's LinAlgError is a ValueError.
-        return SwitchedStability(None, "the model is numerically ill-conditioned")
+    with unless_ill_conditioned():
+        if not scenario.election.enabled:
+            dominant = loop.worst(loop.tuning)
+            basis = "elections are disabled; eigenvalues of the linear loop"
+            return SwitchedStability(dominant.stable, basis, dominant.growth_per_s)
+        return _simulated(SwitchedLoop(loop), states_max, flops_max)
+    return SwitchedStability(None, "the model is numerically ill-conditioned")
 
 
 def not_modelled(scenario: Scenario) -> str | None:

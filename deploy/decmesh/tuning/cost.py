@@ -10,7 +10,6 @@ Weighting it with time (the ITAE criterion) favours a short settling time, but u
 time it is defined for a body that never settles. The rate term penalises oscillation.
 """
 
-from collections.abc import Callable
 from math import inf, isfinite, log1p
 from typing import NamedTuple
 
@@ -20,7 +19,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.verdicts import posture_verdicts
 from decmesh.recording.trajectory import Simulation, Trajectory
 from decmesh.scenario.lengthening import lengthened
-from decmesh.stability.closed_loop import ClosedLoop, unsupported
+from decmesh.stability.closed_loop import ClosedLoop, unless_ill_conditioned, unsupported
 from decmesh.stability.damping import growth_at_margin_per_s
 from module_agent.assembly import SANDBOXED, CustomParts
 from module_agent.firmware.config import board_config, extra_features
@@ -63,7 +62,7 @@ def evaluate(scenario: Scenario, to_beat: float = inf) -> Evaluation:
     trial, work = _trial(scenario), RESOLVE_WORK * len(scenario.boards)
     if (loop := screening_loop(scenario)) is not None:
         solve_work = len(loop.modes) * loop.states**2 // STATES_SQUARED_PER_WORK
-        growth_per_s = nominal_growth_per_s(loop)
+        growth_per_s = loop_growth_per_s(loop)
         work += solve_work * (1 if growth_per_s >= 0.0 else 4)
         if growth_per_s >= 0.0:
             return Evaluation(min(UNSTABLE + log1p(growth_per_s), INVALID), work)
@@ -74,7 +73,7 @@ def evaluate(scenario: Scenario, to_beat: float = inf) -> Evaluation:
     if to_beat <= (least_cost := _deviation_deg(run)) < FELL:
         return Evaluation(least_cost, work)
     penalty = 1.0
-    if loop is not None and (at_margin_per_s := margin_growth_per_s(loop)) >= 0.0:
+    if loop is not None and (at_margin_per_s := loop_growth_per_s(loop, at_margin=True)) >= 0.0:
         penalty += PENALTY * (1.0 + log1p(at_margin_per_s))
     return Evaluation(run_cost(run, penalty), work)
 
@@ -140,22 +139,13 @@ def _cost_of_fall(run: Trajectory, tick: int) -> float:
     return FELL * (2.0 - max(0, tick) / run.scenario.run.ticks)
 
 
-def nominal_growth_per_s(loop: ClosedLoop) -> float:
-    """Return the growth rate at the nominal gains."""
-    return _growth_per_s(lambda: loop.worst(loop.tuning).growth_per_s)
-
-
-def margin_growth_per_s(loop: ClosedLoop) -> float:
-    """Return the worst growth rate within the gain margin."""
-    return _growth_per_s(lambda: growth_at_margin_per_s(loop, loop.tuning))
-
-
-def _growth_per_s(compute: Callable[[], float]) -> float:
-    try:
-        with np.errstate(all="ignore"):
-            return compute()
-    except ArithmeticError, ValueError:  # Ill-conditioned: the simulation decides alone.
-        return -inf
+def loop_growth_per_s(loop: ClosedLoop, *, at_margin: bool = False) -> float:
+    """Return the growth rate at the nominal gains, or the worst one within the gain margin."""
+    with unless_ill_conditioned():
+        if at_margin:
+            return growth_at_margin_per_s(loop, loop.tuning)
+        return loop.worst(loop.tuning).growth_per_s
+    return -inf  # The simulation decides alone.
 
 
 def _deviation_deg(run: Trajectory) -> float:

@@ -7,14 +7,7 @@ from math import inf, log1p
 
 from decmesh.stability.cuts import fallback_stability
 from decmesh.stability.parts import PARTS, with_parts
-from decmesh.tuning.cost import (
-    PENALTY,
-    margin_growth_per_s,
-    nominal_growth_per_s,
-    screening_loop,
-    simulate,
-    trial_s,
-)
+from decmesh.tuning.cost import PENALTY, loop_growth_per_s, screening_loop, simulate, trial_s
 from decmesh.tuning.problems import run_problems
 from protocol.robot.scenario import Scenario
 
@@ -35,9 +28,9 @@ def _growth_per_s(robot: Scenario) -> float:
     """Return the fastest growth within the gain margin or with a cut link."""
     if (loop := screening_loop(robot)) is None:
         return -inf
-    if (nominal_per_s := nominal_growth_per_s(loop)) >= 0.0:
+    if (nominal_per_s := loop_growth_per_s(loop)) >= 0.0:
         return nominal_per_s
-    at_margin_per_s = margin_growth_per_s(loop)
+    at_margin_per_s = loop_growth_per_s(loop, at_margin=True)
     cuts = fallback_stability(robot) if at_margin_per_s < 0.0 else ()
     rates_per_s = [cut.growth_per_s for cut in cuts if cut.growth_per_s is not None]
     return max([at_margin_per_s, *rates_per_s])

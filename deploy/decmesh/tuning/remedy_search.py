@@ -17,7 +17,7 @@ from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.judgement import Reason, Status
 from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.stability.advice import LegStability, least_stable_leg, stabilising_overrides
-from decmesh.stability.bus import delay_overrides, is_overloaded, without_bus
+from decmesh.stability.bus import delay_overrides, is_overloaded, modelled_robot
 from decmesh.stability.closed_loop import ClosedLoop, unsupported
 from decmesh.stability.late_links import lasting_delays, late_ticks, waiting_overrides
 from decmesh.stability.network_remedies import changes_bus_hardware, network_remedies
@@ -34,7 +34,6 @@ from decmesh.stability.stability import (
 from decmesh.stability.switched import LARGE_STATES, switched_stability
 from decmesh.stability.trial_events import changes_module
 from decmesh.tuning.trial_run import trial_obstacle, trial_problems
-from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario, ScenarioError
 
 REMEDIES_MAX = 7
@@ -77,10 +76,6 @@ def _with_gains(
     accepts_both = accepts and (lambda gains: accepts(merged(network, gains)))
     gains = stabilising_overrides(changed, least_stable_leg(changed), apply_both, accepts_both)
     return gains and merged(network, gains)
-
-
-def _model(scenario: Scenario) -> Scenario:
-    return fixed_robot(without_bus(scenario))
 
 
 class _TrialSearch:
@@ -163,7 +158,10 @@ class _TrialSearch:
             if self._stands(remedy) and not self._remaining(remedy):
                 changed = self._apply(remedy)
                 is_modelled = not delay_overrides(changed)
-                return not is_modelled or switched_stability(_model(changed)).stable is not False
+                return (
+                    not is_modelled
+                    or switched_stability(modelled_robot(changed)).stable is not False
+                )
         return False
 
     def _candidates(self) -> Iterator[tuple[Overrides, bool]]:
@@ -185,7 +183,7 @@ class _TrialSearch:
         if not modelled:
             return ()
         remedy = min(modelled, key=lambda each: (changes_bus_hardware(each), len(each)))
-        model = _model(self._apply(remedy))
+        model = modelled_robot(self._apply(remedy))
         if unsupported(model) or (
             ClosedLoop(model).states > LARGE_STATES and not self._own_problems
         ):
