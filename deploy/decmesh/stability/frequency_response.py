@@ -30,8 +30,8 @@ REFINEMENTS = 40
 class Response(NamedTuple):
     """The loop's response at `a` angles on the unit circle."""
 
-    scale: Complexes
-    """S, (a, n, 1)."""
+    return_difference: Complexes
+    """Q(z), (a, n, n)."""
     loop_gain: Complexes
     """The loop gain z^-delay W P, (a, n, n)."""
     damping: Complexes
@@ -42,10 +42,8 @@ class Response(NamedTuple):
     @property
     def phasor(self) -> Complexes:
         """The phase of det Q(z) det(zI - A) as complex numbers of magnitude 1, (a,)."""
-        closed = return_difference(self.scale, self.loop_gain)
-        directions: Complexes = (
-            np.linalg.slogdet(self.characteristic)[0] * np.linalg.slogdet(closed)[0]
-        )
+        closed = np.linalg.slogdet(self.return_difference)[0]
+        directions: Complexes = np.linalg.slogdet(self.characteristic)[0] * closed
         return directions
 
 
@@ -60,13 +58,8 @@ def response(loop: ClosedLoop, mode: LoopMode, tuning: Tuning, angles: Floats) -
     damping = scale * tuning.dampings[:, None] * rows.damping
     servo_gain = scale * rows.rest + damping + rows.integral_nm_rad_s[:, None] * rows.error
     loop_gain = (delayed * servo_gain) @ plant_response
-    return Response(scale, loop_gain, (delayed * damping) @ plant_response, characteristic)
-
-
-def return_difference(scale: Complexes, loop_gain: Complexes) -> Complexes:
-    """Return the return difference Q(z), (a, n, n)."""
-    difference: Complexes = scale * np.eye(loop_gain.shape[-1]) + loop_gain
-    return difference
+    difference = scale * np.eye(loop_gain.shape[-1]) + loop_gain
+    return Response(difference, loop_gain, (delayed * damping) @ plant_response, characteristic)
 
 
 def angle_grid(loop: ClosedLoop) -> Floats:

@@ -254,24 +254,18 @@ def _supported_moments_kg_m(
 ) -> tuple[Floats, Floats]:
     """Return the forward and upward first moments of the mass that each joint supports."""
     forward, up = _rotated_moments_kg_m(boards, segments_rad)
-    structure = structure_of(boards)
-    return np.array(structure.subtree_sums(forward.tolist())), np.array(
-        structure.subtree_sums(up.tolist())
-    )
+    sums = structure_of(boards).subtree_sums
+    return np.array(sums(forward.tolist())), np.array(sums(up.tolist()))
 
 
 def _controlled_gradient(boards: Sequence[BoardSettings], sway: Floats) -> Floats:
     """Return the derivative of each controlled variable by the segment orientations, (n, n)."""
     gradient, parents = np.eye(len(boards)), structure_of(boards).parents
     for i, board in enumerate(boards):
-        match board.controls:
-            case Controls.BODY_SWAY:
-                gradient[i] = sway[i]
-            case Controls.JOINT_ANGLE:
-                if parents[i] != GROUND:
-                    gradient[i, parents[i]] = -1.0
-            case Controls.LINK_ORIENTATION:
-                pass
+        if board.controls is Controls.BODY_SWAY:
+            gradient[i] = sway[i]
+        elif board.controls is Controls.JOINT_ANGLE and parents[i] != GROUND:
+            gradient[i, parents[i]] = -1.0
     return gradient
 
 

@@ -18,7 +18,7 @@ import numpy as np
 
 from decmesh.stability.bracketed_roots import bracketed_roots
 from decmesh.stability.closed_loop import ClosedLoop, LoopMode
-from decmesh.stability.frequency_response import Complexes, angle_grid, response, return_difference
+from decmesh.stability.frequency_response import Complexes, angle_grid, response
 from decmesh.tabular.columns import Floats, Integers
 
 ROOT_OFFSETS = np.concatenate([-np.geomspace(8.0, 0.05, 12), [0.0], np.geomspace(0.05, 8.0, 12)])
@@ -77,8 +77,8 @@ def _kappas(
     """Return kappa for each of the k entries of `damping_alone`, (k, a, n)."""
     blocks = []
     for block in np.array_split(angles, ceil(len(angles) * loop.plant.step.size / BLOCK_NUMBERS)):
-        scale, loop_gain, damping, _ = response(loop, mode, loop.tuning, block)
-        inverse = np.asarray(np.linalg.inv(return_difference(scale, loop_gain)), np.complex128)
+        difference, loop_gain, damping, _ = response(loop, mode, loop.tuning, block)
+        inverse = np.asarray(np.linalg.inv(difference), np.complex128)
         blocks.append([_kappa(damping if alone else loop_gain, inverse) for alone in damping_alone])
     return np.concatenate(blocks, axis=1)
 
@@ -102,13 +102,10 @@ def _angles(loop: ClosedLoop, mode: LoopMode) -> Floats:
 
 
 def _real_edges(kappa: SampledKappa) -> list[tuple[float, ...]]:
-    values = kappa.values[[0, -1]]
-    edges: list[set[float]] = [set() for _ in values.T]
+    # Kappa is always real at z = 1 and z = -1.
+    edges = [set(map(_real_factor, ends)) for ends in kappa.values[[0, -1]].T]
     for joint, angle in _crossings(kappa, np.imag):
         edges[joint].add(_real_factor(kappa.at(np.array([angle]))[0, joint]))
-    for end in (0, -1):  # Kappa is always real at z = 1 and z = -1.
-        for joint, value in enumerate(values[end]):
-            edges[joint].add(_real_factor(value))
     return [tuple(sorted(factors - {NONE})) for factors in edges]
 
 

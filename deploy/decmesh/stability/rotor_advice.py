@@ -12,7 +12,7 @@ stiffness matrix, so the robot behaves like a hanging chain.
 from collections.abc import Iterator
 
 from decmesh.scenario.chain.design import G_SERVO, GRAVITY_WEIGHT, derivative_time_s
-from decmesh.stability.overrides import Overrides, damping_overrides, stiffness_overrides
+from decmesh.stability.overrides import Overrides, damping_overrides
 from protocol.robot.gains import upright_gains
 from protocol.robot.scenario import Scenario
 
@@ -42,11 +42,6 @@ def rotor_overrides(scenario: Scenario) -> list[Overrides]:
         names = ["*"] if len(light) == len(boards) else light
         sizes.append(tuple(f"board.{name}.{ROTOR_KEY}={rotor_kg_m2:g}" for name in names))
     return list(dict.fromkeys(sizes))
-
-
-def body_sway_overrides(scenario: Scenario) -> Overrides:
-    """Return the controlled variable and the gains of a hanging chain, except for K_d."""
-    return (*BODY_SWAY, *stiffness_overrides(scenario))
 
 
 def body_sway_dampings(scenario: Scenario) -> Iterator[Overrides]:

@@ -1,13 +1,12 @@
 """Verify a robot with ideal and with typical parts: standing, the free foot and cut links."""
 
-from collections.abc import Iterator
 from importlib.util import find_spec
 from typing import NamedTuple
 
 from msgspec import structs
 
 from decmesh.scenario.conflicts import MUJOCO_BOARDS_MAX
-from decmesh.stability.cuts import CutStability, fallback_stability
+from decmesh.stability.cuts import fallback_stability
 from decmesh.stability.parts import PARTS, Parts, with_parts
 from decmesh.stability.stability_text import cut_growth
 from decmesh.tuning.standing import Lines, StandingVerdict, Verification, analysed_robots
@@ -49,29 +48,18 @@ def _verdict(
     analysed = planar if standing.stable_with_elections is not False else []
     cuts = tuple(cut for each in analysed for cut in fallback_stability(each))
     stable = {cut.stable for cut in cuts} or {None}
+    warnings = [f", {'; '.join(standing.problems)}"] if standing.problems else []
+    warnings += [f" on the free foot, {'; '.join(free_problems)}"] if free_problems else []
+    unstable = (cut for cut in cuts if cut.stable is False)
+    warnings += (f" and the link {cut.link} cut, {cut_growth(cut)}" for cut in unstable)
     return PartsVerdict(
         stands=standing.stands,
         problems=standing.problems,
         stable_with_elections=standing.stable_with_elections,
         stands_on_free_foot=None if free_problems is None else not free_problems,
         stable_with_cuts=False if False in stable else None if None in stable else True,
-        warnings=tuple(_warnings(parts, standing.problems, free_problems or (), cuts)),
+        warnings=tuple(f"with {parts} parts{each}" for each in warnings),
     )
-
-
-def _warnings(
-    parts: Parts,
-    problems: tuple[str, ...],
-    free_problems: tuple[str, ...],
-    cuts: tuple[CutStability, ...],
-) -> Iterator[str]:
-    if problems:
-        yield f"with {parts} parts, {'; '.join(problems)}"
-    if free_problems:
-        yield f"with {parts} parts on the free foot, {'; '.join(free_problems)}"
-    for cut in cuts:
-        if cut.stable is False:
-            yield f"with {parts} parts and the link {cut.link} cut, {cut_growth(cut)}"
 
 
 def _free_foot_problems(
