@@ -94,6 +94,14 @@ class GeneratedFile(NamedTuple):
             raise ScenarioError(str(error)) from error
         return resolved(robot._replace(tree=tree), may_import=lambda _source: imports_code)
 
+    def scenario_or_problem(self, robot: WrittenScenario) -> Scenario | str:
+        """Return its scenario, or why it is invalid. The error would blame the user's file."""
+        try:
+            return self.resolve(robot)
+        except ScenarioError as error:
+            line = str(error).partition("\n")[0].removeprefix(f"{robot.path}: ")
+            return f"it is invalid for this robot: {line}"
+
 
 class Omission(NamedTuple):
     """A test, or a set of tests, that does not suit the robot."""
@@ -135,19 +143,10 @@ class Plan:
             return
         if isinstance(test, Omission):
             self.omissions.append(test)
-            return
-        try:
-            test.resolve(robot)
-        except ScenarioError as error:
-            self.omissions.append(Omission(test.name, first_problem(error, robot)))
+        elif isinstance(problem := test.scenario_or_problem(robot), str):
+            self.omissions.append(Omission(test.name, problem))
         else:
             self.tests.append(test)
-
-
-def first_problem(error: ScenarioError, robot: WrittenScenario) -> str:
-    """Describe why a generated file is invalid. The error would blame the user's file."""
-    line = str(error).partition("\n")[0].removeprefix(f"{robot.path}: ")
-    return f"it is invalid for this robot: {line}"
 
 
 def _comment(text: str, indent: str = "") -> list[str]:

@@ -22,14 +22,13 @@ from decmesh.evaluation.policy import Policy
 from decmesh.generated_tests.control.limits import Motion, limits, motion_of
 from decmesh.generated_tests.control.robot import Robot
 from decmesh.generated_tests.control.steps import Step, Theme, timeline, whole_ticks_s
-from decmesh.generated_tests.plan import GeneratedFile, Omission, Settings, first_problem
+from decmesh.generated_tests.plan import GeneratedFile, Omission, Settings
 from decmesh.generated_tests.promises import TORQUE_STEP, promised
 from decmesh.metrics.judging.allow_lists import WITHOUT_FOLLOW_UP
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.schema.units import Table
-from protocol.robot.scenario import ScenarioError
 
 SIZES = (1.0, 0.7, 0.5, 0.35, 0.25, 0.18, 0.12, 0.06)
 SHRINKING = (0.7, 0.5, 0.25)
@@ -192,10 +191,8 @@ def judged_by_built_in(
     file: GeneratedFile, robot: WrittenScenario, measure: Measure, *, follows: bool
 ) -> tuple[Any, str | None]:
     """Return the numbers of a complete run or None, and the reason why a test would not pass."""
-    try:
-        scenario = file.resolve(robot)
-    except ScenarioError as error:  # For example, a posture beyond an end stop.
-        return None, first_problem(error, robot)
+    if isinstance(scenario := file.scenario_or_problem(robot), str):
+        return None, scenario  # For example, a posture beyond an end stop.
     allow = frozenset([*scenario.rig.allow, *(() if follows else WITHOUT_FOLLOW_UP)])
     policy = Policy(FollowUpPolicy.TEST if follows else FollowUpPolicy.NEVER, allow, raises=True)
     run = evaluate(scenario, policy, measure=measure)

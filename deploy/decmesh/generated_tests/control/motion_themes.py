@@ -54,7 +54,7 @@ def large_moves(standing: Standing, sign: int) -> Theme | Omission:
         name,
         f"On the free robot, each joint gets a reference far {DIRECTIONS[sign]}, and returns.",
         standing.resting,
-        [move(joint, [deg], 2 + round(abs(deg) / SLOW_DEG_S)) for joint, deg in turns_deg.items()],
+        [move(joint, deg, 2 + round(abs(deg) / SLOW_DEG_S)) for joint, deg in turns_deg.items()],
         start_sign=-sign,
         allow=(*LARGE, *OF_STATIC_ERROR) if may_refuse else LARGE,
         margin=1.5,

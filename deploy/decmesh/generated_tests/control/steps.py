@@ -73,11 +73,6 @@ def event(do: str, at_s: float = 0.0, **keys: Any) -> Table:
     return {"at_s": at_s, "do": do, **keys}
 
 
-def turn(joint: str, turn_deg: float, at_s: float = 0.0) -> Table:
-    """Return the event that moves a reference away from that of the posture."""
-    return event("reference", at_s, joint=joint, **{TURN: turn_deg})
-
-
 def push(robot: Robot, share: float = 1.0) -> Step:
     """Return a brief push on the trunk, and a second to react. A negative share is backward."""
     force_n = Sized(share * PUSH_OF_WEIGHT * robot.weight_n)
@@ -85,10 +80,11 @@ def push(robot: Robot, share: float = 1.0) -> Step:
     return Step(f"A push {'forward' if share > 0 else 'backward'}.", 1.0, [pushing])
 
 
-def move(joint: str, turns_deg: Sequence[float], hold_s: float) -> Step:
-    """Return some references of a joint, and its return."""
-    events = [turn(joint, Sized(deg), hold_s * place) for place, deg in enumerate([*turns_deg, 0])]
-    return Step(f"{joint} moves, and returns.", hold_s * len(events), events)
+def move(joint: str, turn_deg: float, hold_s: float) -> Step:
+    """Return a turn of a joint's reference away from that of the posture, and its return."""
+    away = event("reference", joint=joint, turn_deg=Sized(turn_deg))
+    back = event("reference", hold_s, joint=joint, turn_deg=Sized(0))
+    return Step(f"{joint} moves, and returns.", 2 * hold_s, [away, back])
 
 
 def wait(length_s: float) -> Step:

@@ -22,21 +22,14 @@ from decmesh.generated_tests.elections.schedules import (
     cut,
     unplug,
 )
-from decmesh.generated_tests.plan import (
-    OPTIONAL,
-    GeneratedFile,
-    Omission,
-    Plan,
-    Settings,
-    first_problem,
-)
+from decmesh.generated_tests.plan import OPTIONAL, GeneratedFile, Omission, Plan, Settings
 from decmesh.generated_tests.subject import spread
 from decmesh.metrics.judging.custom_repeat import HUNG, call_again, trial_timeout_s
 from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.scenario.chain.expansion import is_chain
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.schema.units import Table, duration
-from protocol.robot.scenario import Scenario, ScenarioError
+from protocol.robot.scenario import Scenario
 
 ALL_TESTS = "the election tests"
 WRAP = 2**16
@@ -276,10 +269,8 @@ def add_election_tests(plan: Plan, written: WrittenScenario, scenario: Scenario)
         plan.omissions.append(Omission(ALL_TESTS, obstacle))
         return
     robot = LockedRobot(written, scenario)
-    try:
-        robot.base.resolve(written)
-    except ScenarioError as error:
-        plan.omissions.append(Omission(ALL_TESTS, first_problem(error, written)))
+    if isinstance(problem := robot.base.scenario_or_problem(written), str):
+        plan.omissions.append(Omission(ALL_TESTS, problem))
         return
     for build in TESTS:
         plan.add(build(robot), written)
@@ -356,10 +347,8 @@ def _larger_body(robot: LockedRobot, network: Network) -> list[Settings]:
 
 def _error_at_start(test: GeneratedFile, written: WrittenScenario) -> str | None:
     """Run the user's code apart from this process and its folder, and return its first error."""
-    try:
-        scenario = test.resolve(written)
-    except ScenarioError as error:
-        return first_problem(error, written)
+    if isinstance(scenario := test.scenario_or_problem(written), str):
+        return scenario
     run, _note = call_again(
         partial(evaluate, scenario, Policy()), scenario, timeout_s=trial_timeout_s(scenario)
     )

@@ -23,7 +23,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.custom_repeat import call_again
 from decmesh.metrics.measures.joints import joint_reading
 from decmesh.scenario.requirements import parse_requirement
-from protocol.robot.scenario import BoardSettings, Scenario, ScenarioError
+from protocol.robot.scenario import BoardSettings, ScenarioError
 
 JOINTS_MAX = 3
 HELD_STEPS = 10
@@ -73,23 +73,21 @@ def unjudged(fixture: Fixture) -> Omission | None:
     t.wait(4)
     error, robot = t.of(motion_relations.ERROR, 0, t.now_s), fixture.robot
 
-    def gives_way(scenario: Scenario) -> bool:
-        def measure(run: RunAnalysis) -> dict[str, float | None]:
-            return {error: joint_reading(run.trajectory, error)[0]}
+    def measure(run: RunAnalysis) -> dict[str, float | None]:
+        return {error: joint_reading(run.trajectory, error)[0]}
 
-        run = evaluate(scenario, Policy(), measure=measure)
+    def gives_way() -> bool:
+        try:
+            scenario = t.file(with_code=True).resolve(robot.written, imports_code=True)
+            run = evaluate(scenario, Policy(), measure=measure)
+        except ScenarioError:
+            return False
         has_failed = any(each.kind == "controller-fault" for each in run.reasons)
         return not has_failed and (run.numbers.get(error) or 0.0) > HELD_STEPS * fixture.step_deg
 
-    def custom_law_gives_way() -> bool:
-        try:
-            return gives_way(t.file(with_code=True).resolve(robot.written, imports_code=True))
-        except ScenarioError:
-            return False
-
     if robot.scenario.rig.commands:  # Their processes are not started for this.
         return None
-    if not call_again(custom_law_gives_way, robot.scenario, timeout_s=HOLD_TIMEOUT_S)[0]:
+    if not call_again(gives_way, robot.scenario, timeout_s=HOLD_TIMEOUT_S)[0]:
         return None
     return Omission(
         f"the bench tests of {fixture.joint}",
@@ -107,10 +105,8 @@ def checked_test(
     """
     if (script := SCRIPTS[place](fixture)) is None:
         return None
-    robot, relations = (
-        fixture.robot,
-        [parse_requirement(each.requirement) for each in script.limits],
-    )
+    robot = fixture.robot
+    relations = [parse_requirement(each.requirement) for each in script.limits]
     promises = [each for each in robot.promises if each.joint == fixture.joint]
     names = {name for each in relations for name in each.measures}
     values, problem = judged_by_built_in(
