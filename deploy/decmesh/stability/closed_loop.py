@@ -34,6 +34,8 @@ from protocol.robot.scenario import Scenario
 
 STATES_MAX = 1000
 """Limit on the size of the model, because the time for eigenvalues grows with its cube."""
+NEAR_ROOT = 1.0 + 1e-14
+"""At the root itself, the matrix of the inverse iteration can be singular."""
 
 
 class LoopMode(NamedTuple):
@@ -189,6 +191,20 @@ class ClosedLoop:
         """Return the least stable dominant eigenvalue over all modes."""
         return max(self.dominant(mode, tuning) for mode in self.modes)
 
+    def driving_joint(self, mode: LoopMode, dominant: Dominant) -> str:
+        """Return the joint whose motor does the most work on the dominant mode."""
+        scenario, tuning = self.scenario, self.tuning
+        exponent_per_s = complex(dominant.growth_per_s, 2.0 * pi * dominant.frequency_hz)
+        root, step = np.exp(exponent_per_s * scenario.run.tick_s), self.step(mode, tuning)
+        # One step of inverse iteration gives the eigenvector, because its eigenvalue is known.
+        start = np.random.default_rng(0).normal(size=len(step))
+        shape = np.linalg.solve(step - root * NEAR_ROOT * np.eye(len(step)), start)
+        lags_s = np.array([board.actuator.lag_s for board in scenario.boards])
+        commands = self.demands(mode, tuning) @ shape * root**-tuning.delay_ticks
+        torques = commands / (1.0 + exponent_per_s * lags_s)
+        movements = (root - 1.0) * shape[: len(scenario.boards)]
+        return scenario.joints[int((torques.conj() * movements).real.argmax())]
+
 
 def unsupported(scenario: Scenario) -> str | None:
     """Return the reason why a scenario has no linear model of tractable size, or None."""
@@ -207,8 +223,8 @@ def unsupported(scenario: Scenario) -> str | None:
 
 
 @contextmanager
-def unless_ill_conditioned() -> Iterator[None]:
-    """Leave the block silently if its numbers fail. NumPy's LinAlgError is a ValueError."""
+def if_computable() -> Iterator[None]:
+    """Leave the block if the model is ill-conditioned. NumPy's LinAlgError is a ValueError."""
     with suppress(ArithmeticError, ValueError), np.errstate(all="ignore"):
         yield
 

@@ -218,23 +218,16 @@ def _support_matrix(boards: Sequence[BoardSettings]) -> Floats:
     return supports
 
 
-def _moments_kg_m(boards: Sequence[BoardSettings]) -> Floats:
-    """Return the first moment of each segment and its load about its joint, (n,)."""
-    masses_kg = np.array([board.link.mass_kg for board in boards])
-    above_kg = np.array(structure_of(boards).sums_above(masses_kg.tolist()))
-    coms_m = np.array([board.link.com_m for board in boards])
-    lengths_m = np.array([board.link.length_m for board in boards])
-    moments: Floats = masses_kg * coms_m + above_kg * lengths_m
-    return moments
-
-
 def _rotated_moments_kg_m(
     boards: Sequence[BoardSettings], segments_rad: Floats
 ) -> tuple[Floats, Floats]:
-    """Return the forward and upward components of the first moments in a posture, each (n,)."""
-    moments = _moments_kg_m(boards)
+    """Return the forward and upward first moment of each segment and its load about its joint."""
+    links = [board.link for board in boards]
+    above_kg = np.array(structure_of(boards).sums_above([link.mass_kg for link in links]))
+    own_kg_m = np.array([link.mass_kg * link.com_m for link in links])
+    moments = own_kg_m + above_kg * [link.length_m for link in links]
     x, y = moments * np.sin(segments_rad), moments * np.cos(segments_rad)
-    ahead = np.array([board.link.mass_kg * board.link.com_forward_m for board in boards])
+    ahead = np.array([link.mass_kg * link.com_forward_m for link in links])
     if ahead.any():
         x, y = x + ahead * np.cos(segments_rad), y - ahead * np.sin(segments_rad)
     return x, y

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.stability.closed_loop import ClosedLoop, unless_ill_conditioned, unsupported
+from decmesh.stability.closed_loop import ClosedLoop, if_computable, unsupported
 from decmesh.stability.election_network import BOARDS_MAX, deliveries
 from decmesh.stability.switched_loop import SwitchedLoop
 from decmesh.tabular.columns import Floats
@@ -68,7 +68,7 @@ def switched_stability(
     if reason is not None:
         return SwitchedStability(None, reason)
     loop = ClosedLoop(with_upright_gains(scenario))
-    with unless_ill_conditioned():
+    with if_computable():
         if not scenario.election.enabled:
             dominant = loop.worst(loop.tuning)
             basis = "elections are disabled; eigenvalues of the linear loop"

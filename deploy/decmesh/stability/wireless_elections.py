@@ -15,6 +15,7 @@ from module_agent.firmware.links.link_model import LinkModel
 from module_agent.firmware.superposition import Air, Antenna, level
 from protocol.robot.events import PERFECT
 from protocol.robot.scenario import Scenario
+from protocol.robot.structure import all_pairs
 
 EPOCHS_MAX = 600
 FRAMES_MAX = 120_000
@@ -34,12 +35,8 @@ def winners(
         Antenna(air, seed=seed, receiver=i, senders=adjacency[i]) for i in range(len(adjacency))
     ]
     models = [
-        (
-            link_index,
-            LinkModel(seed=seed, sender=j, receiver=i, initial_faults=links.get((j, i), PERFECT)),
-        )
-        for i, senders in enumerate(adjacency)
-        for link_index, j in enumerate(senders)
+        LinkModel(seed=seed, sender=j, receiver=i, initial_faults=links.get((j, i), PERFECT))
+        for i, j in all_pairs(adjacency)
     ]
     epochs = min(EPOCHS_MAX, max(FRAMES_MAX // max(rounds * len(models), 1), 1))
     counts = np.zeros((epochs, rounds), dtype=np.int64)
@@ -49,14 +46,15 @@ def winners(
         first_slot = epoch * rounds
         if independent:
             first_slot += epoch + 1  # One slot more per epoch, for the draw of its burst state.
-            for _, model in models:
+            for model in models:
                 redraw_burst(model, first_slot - 1)
         for number in range(rounds):
             slot = first_slot + number
-            for link_index, model in models:
+            for model in models:
                 sender = boards[model.sender]
                 for late_ticks in model.delivery(slot).late_ticks if sender.authorised else ():
                     due = number + timing.rounds_for(late_ticks) - 1
+                    link_index = adjacency[model.receiver].index(model.sender)
                     arriving[due, model.receiver].append((link_index, sender.estimate))
             for i, board in enumerate(boards):
                 board.receive(antennas[i].receive(slot, arriving.pop((number, i), [])))

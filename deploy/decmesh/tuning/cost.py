@@ -19,9 +19,9 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.verdicts import posture_verdicts
 from decmesh.recording.trajectory import Simulation, Trajectory
 from decmesh.scenario.lengthening import lengthened
-from decmesh.stability.closed_loop import ClosedLoop, unless_ill_conditioned, unsupported
+from decmesh.stability.closed_loop import ClosedLoop, if_computable, unsupported
 from decmesh.stability.damping import growth_at_margin_per_s
-from module_agent.assembly import SANDBOXED, CustomParts
+from module_agent.assembly import SANDBOXED
 from module_agent.firmware.config import board_config, extra_features
 from plant_server.body.mujoco_profiler import profiler_paused
 from plant_server.session.record import COMPLETE
@@ -97,11 +97,11 @@ def trial_s(scenario: Scenario) -> float:
     return min(max([TRIAL_S, *ends_s]), TRIAL_MAX_S)
 
 
-def simulate(scenario: Scenario, duration_s: float, custom: CustomParts = SANDBOXED) -> Trajectory:
+def simulate(scenario: Scenario, duration_s: float) -> Trajectory:
     """Run a scenario in-process for this long, whatever its own duration."""
     ticks = max(1, round(duration_s / scenario.run.tick_s))
     reads_traffic = bool(scenario.requirements)  # No verdict depends on it.
-    simulation = Simulation(lengthened(scenario, ticks), custom, counts_traffic=reads_traffic)
+    simulation = Simulation(lengthened(scenario, ticks), SANDBOXED, counts_traffic=reads_traffic)
     with profiler_paused():
         return simulation.finish()
 
@@ -141,7 +141,7 @@ def _cost_of_fall(run: Trajectory, tick: int) -> float:
 
 def loop_growth_per_s(loop: ClosedLoop, *, at_margin: bool = False) -> float:
     """Return the growth rate at the nominal gains, or the worst one within the gain margin."""
-    with unless_ill_conditioned():
+    with if_computable():
         if at_margin:
             return growth_at_margin_per_s(loop, loop.tuning)
         return loop.worst(loop.tuning).growth_per_s

@@ -17,7 +17,7 @@ from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.judgement import Reason, Status
 from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.stability.advice import LegStability, least_stable_leg, stabilising_overrides
-from decmesh.stability.bus import delay_overrides, is_overloaded, modelled_robot
+from decmesh.stability.bus import delay_overrides, is_overloaded, model_robot
 from decmesh.stability.closed_loop import ClosedLoop, unsupported
 from decmesh.stability.late_links import lasting_delays, late_ticks, waiting_overrides
 from decmesh.stability.network_remedies import changes_bus_hardware, network_remedies
@@ -159,8 +159,7 @@ class _TrialSearch:
                 changed = self._apply(remedy)
                 is_modelled = not delay_overrides(changed)
                 return (
-                    not is_modelled
-                    or switched_stability(modelled_robot(changed)).stable is not False
+                    not is_modelled or switched_stability(model_robot(changed)).stable is not False
                 )
         return False
 
@@ -183,7 +182,7 @@ class _TrialSearch:
         if not modelled:
             return ()
         remedy = min(modelled, key=lambda each: (changes_bus_hardware(each), len(each)))
-        model = modelled_robot(self._apply(remedy))
+        model = model_robot(self._apply(remedy))
         if unsupported(model) or (
             ClosedLoop(model).states > LARGE_STATES and not self._own_problems
         ):

@@ -10,7 +10,7 @@ from decmesh.recording.trajectory import simulated
 from decmesh.scenario.bus_forecast import bus_forecast
 from decmesh.scenario.load import load
 from decmesh.stability.agreement import agreement
-from decmesh.stability.bus import bus_warnings, forecast_line
+from decmesh.stability.bus import bus_warnings, forecast_lines
 from plant_server.bus.links import largest_frame_sizes
 from protocol.robot.events import DELAY_TICKS_MAX
 
@@ -144,4 +144,5 @@ def test_check_names_the_payloads_that_exceed_a_slot(numbers, tmp_path):
 def test_the_printed_delay_is_rounded_up():
     forecast = bus_forecast(load("can-fd"))
     for delay_ms, text in ((0.5531, "0.554"), (0.553, "0.553"), (31.01, "31.1")):
-        assert f"delay {text} ms" in forecast_line(forecast._replace(delay_max_ms=delay_ms), None)
+        line, *_ = forecast_lines(forecast._replace(delay_max_ms=delay_ms), None)
+        assert f"delay {text} ms" in line

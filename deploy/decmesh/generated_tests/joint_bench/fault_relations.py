@@ -55,12 +55,9 @@ def lossy(f: Fixture) -> Script | None:
     t.wait(0.1)
     t.push(-f.side * f.knock_nm / 4, KNOCK_S)
     start = t.wait(4)
+    meaning = "Lost frames do not change the response to a knock"
     for quantity, slack in ((TRAVEL, f.slack_deg), (SWING, f.slack_nm)):
-        meaning, usual = (
-            "Lost frames do not change the response to a knock",
-            t.of(quantity, clean, 4),
-        )
-        t.require(meaning, t.of(quantity, start, 4), (1.5, usual), slack)
+        t.require(meaning, t.of(quantity, start, 4), (1.5, t.of(quantity, clean, 4)), slack)
     return t
 
 
