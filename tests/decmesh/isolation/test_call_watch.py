@@ -114,11 +114,11 @@ def test_a_crash_is_reported_with_its_source_line(tmp_path, monkeypatch):
     assert "mine.py:6" in result
 
 
-def test_an_isolated_call_can_be_watched(tmp_path, monkeypatch):
+def test_an_isolated_call_is_watched(tmp_path, monkeypatch):
     notes, file = [], custom_file(tmp_path, "time.sleep(1e6)")
     allow_forks(monkeypatch)
     monkeypatch.setattr(forks, "print_note", notes.append)
-    assert forks.call_isolated(lambda: call_custom((file, False)), 1e9, watch_calls=True) is None
+    assert forks.call_isolated(lambda: call_custom((file, False)), 1e9) is None
     (note,) = notes
     assert "mine.py:6" in note
 
