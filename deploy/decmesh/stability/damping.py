@@ -185,18 +185,13 @@ class DampingSearch:
 
     def _with_gains(self, loop: ClosedLoop, gains: Floats) -> ClosedLoop:
         """Return the loop with these gains and without integrals."""
-        boards = tuple(
-            structs.replace(
-                board,
-                servo=structs.replace(
-                    board.servo, kp_nm_rad=kp, kd_nm_s_rad=kd, ki_nm_rad_s=0.0, g_servo=1.0
-                ),
+        boards, (kds, kps) = [], (gains * self._loads_nm_rad).tolist()
+        for board, kd, kp in zip(loop.scenario.boards, kds, kps, strict=True):
+            servo = structs.replace(
+                board.servo, kp_nm_rad=kp, kd_nm_s_rad=kd, ki_nm_rad_s=0.0, g_servo=1.0
             )
-            for board, kd, kp in zip(
-                loop.scenario.boards, *(gains * self._loads_nm_rad).tolist(), strict=True
-            )
-        )
-        return replace(loop, scenario=structs.replace(loop.scenario, boards=boards))
+            boards.append(structs.replace(board, servo=servo))
+        return replace(loop, scenario=structs.replace(loop.scenario, boards=tuple(boards)))
 
 
 def _directions(gains: Floats, stiffness: bool) -> list[Floats]:

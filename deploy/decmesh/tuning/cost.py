@@ -21,7 +21,6 @@ from decmesh.recording.trajectory import Simulation, Trajectory
 from decmesh.scenario.lengthening import lengthened
 from decmesh.stability.closed_loop import ClosedLoop, if_computable, unsupported
 from decmesh.stability.damping import growth_at_margin_per_s
-from module_agent.assembly import SANDBOXED
 from module_agent.firmware.config import board_config, extra_features
 from plant_server.body.mujoco_profiler import profiler_paused
 from plant_server.session.record import COMPLETE
@@ -101,7 +100,7 @@ def simulate(scenario: Scenario, duration_s: float) -> Trajectory:
     """Run a scenario in-process for this long, whatever its own duration."""
     ticks = max(1, round(duration_s / scenario.run.tick_s))
     reads_traffic = bool(scenario.requirements)  # No verdict depends on it.
-    simulation = Simulation(lengthened(scenario, ticks), SANDBOXED, counts_traffic=reads_traffic)
+    simulation = Simulation(lengthened(scenario, ticks), counts_traffic=reads_traffic)
     with profiler_paused():
         return simulation.finish()
 

@@ -69,12 +69,15 @@ def _board_gains(board: int, joint: str, servo: ServoTable) -> Iterator[Gain]:
     )
 
 
+def changed_gains(gains: Sequence[Gain], values: Values) -> list[tuple[Gain, float]]:
+    """Return each gain whose value differs from its start, with that value."""
+    return [(gain, value) for gain, value in zip(gains, values, strict=True) if value != gain.start]
+
+
 def tree_with(tree: dict[str, Any], gains: Sequence[Gain], values: Values) -> dict[str, Any]:
     """Return a copy of a scenario's tables with the changed values written in."""
     copy = deepcopy(tree)
-    for gain, value in zip(gains, values, strict=True):
-        if value == gain.start:
-            continue
+    for gain, value in changed_gains(gains, values):
         if gain.board is None:
             copy["body"][gain.key] = value
         else:

@@ -26,6 +26,7 @@ from decmesh.tuning.gains import (
     Gain,
     Kind,
     Values,
+    changed_gains,
     scenario_with,
     tree_with,
     tunable_gains,
@@ -131,7 +132,7 @@ def tune_gains(
     untried += [] if initial.body is None else [TUNED_PLANAR]
     return TuningResult(
         tree_with(source.tree, gains, best),
-        _changes(gains, best) + body_changes,
+        changed_gains(gains, best) + body_changes,
         search.costs[search.accepted[0]],
         search.costs[best],
         len(search.costs),
@@ -141,10 +142,6 @@ def tune_gains(
     )
 
 
-def _changes(gains: Sequence[Gain], values: Values) -> list[tuple[Gain, float]]:
-    return [(gain, value) for gain, value in zip(gains, values, strict=True) if value != gain.start]
-
-
 def _stabilised_sideways(
     source: WrittenScenario, gains: Sequence[Gain], best: Values, sideways: Sequence[Gain]
 ) -> tuple[WrittenScenario, list[tuple[Gain, float]]]:
@@ -152,7 +149,7 @@ def _stabilised_sideways(
     tuned = source._replace(tree=tree_with(source.tree, gains, best))
     values = stabilising_values(sideways, partial(scenario_with, tuned, sideways))
     tree = tree_with(source.tree, sideways, values)
-    return source._replace(tree=tree), _changes(sideways, values)
+    return source._replace(tree=tree), changed_gains(sideways, values)
 
 
 def _fault_notes(scenario: Scenario, verification: Verification) -> list[str]:
