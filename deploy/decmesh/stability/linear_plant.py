@@ -255,9 +255,9 @@ def _controlled_gradient(boards: Sequence[BoardSettings], sway: Floats) -> Float
     """Return the derivative of each controlled variable by the segment orientations, (n, n)."""
     gradient, parents = np.eye(len(boards)), structure_of(boards).parents
     for i, board in enumerate(boards):
-        if board.controls is Controls.BODY_SWAY:
+        if board.controls == Controls.BODY_SWAY:
             gradient[i] = sway[i]
-        elif board.controls is Controls.JOINT_ANGLE and parents[i] != GROUND:
+        elif board.controls == Controls.JOINT_ANGLE and parents[i] != GROUND:
             gradient[i, parents[i]] = -1.0
     return gradient
 
