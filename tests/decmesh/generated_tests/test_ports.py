@@ -29,6 +29,27 @@ controller = "{file}:torque_nm"
 baseline = "{model}"
 """
 KNEE = ROBOT.replace("[board.hip]", 'failsafe.mode = "fail-operational"\n[board.knee]')
+CAUTIOUS = """
+from decmesh import State
+
+class Model:
+    integrates, share = {State.RUNNING}, 0.5
+
+    def __init__(self, config):
+        self.tick_s, self.integral = config.tick_s, 0.0
+
+    def torque_nm(self, seen):
+        self.integral += self.tick_s * seen.error_rad * (seen.state in self.integrates)
+        limit_nm = 100.0 * (1.0 if seen.state == State.RUNNING else self.share)
+        torque_nm = 100 * seen.error_rad + 10 * seen.rate_rad_s + 10 * self.integral
+        return -max(-limit_nm, min(limit_nm, torque_nm))
+
+class KeepsIntegrating(Model):
+    integrates = {State.RUNNING, State.HOLDING}
+
+class KeepsItsLimit(Model):
+    share = 1.0
+"""
 ESCAPES = {"product-overflows"}
 NEED_MODULE = {"count-not-reset", "state-as-boolean"}
 NEED_BENCH = {
@@ -55,6 +76,15 @@ def install(folder, port, robot=ROBOT):
     edited = text.replace(port["old"], port["new"]) if "old" in port else text
     (folder / port["file"]).write_text(edited, "utf-8")
     (folder / "robot.toml").write_text(robot.format_map(port), "utf-8")
+
+
+def run_baseline_test(folder, joint, name):
+    """Write and run one test, without the calibration that the other generated tests need."""
+    prepared = prepare(str(folder / "robot.toml"), (), GENERATE)
+    tests = baseline_tests(Fixture(Robot(prepared.written, prepared.scenario), joint))
+    test = next(each for each in tests if each.name == name)
+    TestFolder(folder / "tests", prepared.written.path, prepared.scenario).write([test.base, test])
+    return run_tests(folder, f"tests/{name}")
 
 
 @pytest.fixture(scope="module")
@@ -98,10 +128,29 @@ def test_a_loss_on_the_bench_meets_a_law_in_its_normal_mode(tmp_path):
     """A fail-operational board reconstructs a sensor long after its fault, which hid this bug."""
     folder = shutil.copytree(PORTS, tmp_path / "project")
     install(folder, BUGS["count-not-reset"], KNEE)
-    prepared = prepare(str(folder / "robot.toml"), (), GENERATE)
-    bench = next(baseline_tests(Fixture(Robot(prepared.written, prepared.scenario), "knee")))
-    tests = TestFolder(folder / "tests", prepared.written.path, prepared.scenario)
-    tests.write([bench.base, bench])
-    result = run_tests(folder, "tests/baseline-knee-bench.toml")
+    result = run_baseline_test(folder, "knee", "baseline-knee-bench.toml")
     assert result.returncode == ExitCode.VIOLATED, result.stdout
     assert "knee.mismatch_nm <= 0.25 is violated" in result.stdout
+
+
+def install_cautious(folder, law, keys=""):
+    (folder / "cautious.py").write_text(CAUTIOUS, "utf-8")
+    laws = f'controller = "cautious:{law}"\nbaseline = "cautious:Model"'
+    (folder / "robot.toml").write_text(f'extends = "paper"\n{keys}\n[board.hip]\n{laws}', "utf-8")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("law", ["KeepsIntegrating", "KeepsItsLimit"])
+def test_incomplete_samples_meet_a_lasting_error_and_a_large_torque(tmp_path, law):
+    install_cautious(tmp_path, law)
+    result = run_baseline_test(tmp_path, "hip", "baseline-hip-module.toml")
+    assert result.returncode == ExitCode.VIOLATED, result.stdout
+    assert "hip.mismatch_nm <= 0.074 is violated" in result.stdout
+
+
+@pytest.mark.slow
+def test_other_settings_overload_no_bus(tmp_path):
+    bus = 'run.link_frame = "compact"\nbus = { kind = "can-fd", data_bit_rate = 3_000_000 }'
+    install_cautious(tmp_path, "Model", f"{bus}\nelection.rounds = 10")
+    result = run_baseline_test(tmp_path, "hip", "optional/baseline-hip-other-settings.toml")
+    assert result.returncode == ExitCode.OK, result.stdout

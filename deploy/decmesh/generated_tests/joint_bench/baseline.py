@@ -45,13 +45,15 @@ def baseline_tests(f: Fixture) -> Iterator[GeneratedFile]:
     if f.neighbour:
         _single_link_faults(t)
         _after_calm(t, "unplug", REBOOT_S, joint=f.neighbour)
+        _faults_with_errors(t)
     yield _file(t, f"baseline-{f.joint}-bench.toml")
     yield _free(f)
     if f.carried == [f.joint]:
         yield _with_module(f)
-    t = _on_bench(f, "It has another tick and a low torque limit. A port may have both built in.")
-    t.tick_s = f.tick_s / 2
-    t.keys["run.tick_ms"] = round(1e3 * t.tick_s, 9)
+    t = _on_bench(f, "It has a low torque limit, and another tick unless that would load a bus.")
+    if not f.robot.scenario.bus:
+        t.tick_s = f.tick_s / 2
+        t.keys["run.tick_ms"] = round(1e3 * t.tick_s, 9)
     t.keys[f"board.{f.joint}.servo.torque_limit_nm"] = rounded(2 * f.push_nm, 3)
     _moves(t)
     yield _file(t, f"{OPTIONAL}/baseline-{f.joint}-other-settings.toml")
@@ -135,6 +137,7 @@ def _with_module(f: Fixture) -> GeneratedFile:
     t.wait(0.1)
     t.do("motor", joint=SOCKET, fault="jammed")
     _single_link_faults(t)
+    _faults_with_errors(t)
     return _file(t, f"baseline-{f.joint}-module.toml")
 
 
@@ -290,6 +293,21 @@ def _single_link_faults(t: Script) -> None:
     t.explain("Each kind of link fault follows a restart and a calm second.")
     _after_calm(t, "loss", 1, loss=0.25)
     _after_calm(t, "cut", 0.3, link=t.joint)
+
+
+def _faults_with_errors(t: Script) -> None:
+    """A jam keeps the error, so that an integrator runs, and then the torque is at its limit."""
+    t.explain("Samples are incomplete while the joint is jammed with a small and a large error.")
+    for turn_deg in (t.start_deg + t.fixture.step_deg, RANGE_DEG):
+        t.restart()
+        t.wait(CALM_S)
+        t.jam(1.7)
+        t.turn(turn_deg)
+        t.do("loss", duration_s=1, loss=0.25)
+        t.do("sensor", 1.2, joint=t.joint, sensor="encoder", fault="off", duration_s=0.1)
+        t.wait(1.5)
+        t.turn(t.start_deg)
+        t.wait(0.3)
 
 
 def _after_calm(t: Script, kind: str, duration_s: float, **keys: object) -> None:
