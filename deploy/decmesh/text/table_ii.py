@@ -136,7 +136,7 @@ def performance_table(original: Summary | None, distributed: Summary | None) -> 
 
 def notes_on(runs: Sequence[ColumnRun]) -> list[Footnote]:
     """Explain the marks in a table of any number of runs."""
-    footnotes = [Footnote(MISSING, "Reference not reached, or not settled when the run ended.")]
+    footnotes = [Footnote(MISSING, "Reference not reached, or not settled at the end.")]
     if any(run.summary["papers"] for run in runs):
         footnotes.append(Footnote(MET, "Within 10 % or 0.05 s of the paper."))
     if _any_not_met(runs):

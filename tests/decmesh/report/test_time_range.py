@@ -124,3 +124,32 @@ def test_a_collapse_before_the_range_is_not_dated(first_tick, verb):
     limp = 'event=[{at_s=0, do="motor", joint="hip", fault="off"}]', "run.fallen_below=0.01"
     page = page_between(first_tick, 4900, "paper", "run.duration_s=5", *limp)
     assert f"the body {verb} at " in page.openings[0].reason
+
+
+@pytest.mark.parametrize(
+    "text", ["agreed >= 0.9", "hip.error_deg[0.9s..] <= 3", "recovery_ms < 99"]
+)
+def test_a_requirement_without_a_value_in_the_range_is_inconclusive(text):
+    (opening,) = page_between(410, 490, *CUT, f'require=["{text}"]').openings
+    assert opening.verdict == opening.requirements[0].status.name == "INCONCLUSIVE"
+    assert f"{text} is inconclusive: the time range" in opening.reason
+
+
+@pytest.mark.parametrize(("limit_ms", "verdict"), [(600, "INCONCLUSIVE"), (100, "FAIL")])
+def test_a_wait_that_outlasts_the_range_violates_only_a_lower_limit(limit_ms, verdict):
+    (opening,) = page_between(0, 450, *CUT, f'require=["leader_max_ms <= {limit_ms}"]').openings
+    assert opening.verdict == verdict
+    assert "did not reach its end" not in opening.requirements[0].message
+
+
+def test_a_range_between_two_elections_counts_its_leaders():
+    (text,) = page_between(410, 490, *CUT).openings[0].leaders
+    assert "several leaders for at least 80 ms" in text
+
+
+def test_a_range_that_begins_during_a_boot_has_the_outage_of_the_whole_run():
+    unplug = 'event=[{at_s=0.2, do="unplug", joint="hip", duration_s=0.1}]'
+    robot = "hotplug", "run.duration_s=1", "board.hip.clock.start_up_ms=400", unplug
+    whole, part = (page_between(tick, 990, *robot).openings[0].faults for tick in (0, 500))
+    assert part[0][0] == whole[0][0] == "0.2 to 0.3 s"
+    assert part[0][1].partition("all agree")[2] == whole[0][1].partition("all agree")[2] != ""

@@ -63,7 +63,8 @@ def plug_timings(run: Trajectory, epochs: Epochs | None) -> list[PlugTiming]:
     """Return the plugs of a run in chronological order, excluding its initial boards."""
     timings = []
     for board, plug, ticks in _plugs(run):
-        if run.start_tick <= plug.tick < run.end_tick:
+        is_starting = plug.rejected is None and plug.tick < run.start_tick < ticks.start
+        if is_starting or run.start_tick <= plug.tick < run.end_tick:
             torque = _first_torque(run, board, ticks)
             election = _first_vote(run, epochs, board, ticks)
             # As after a heal, a further outage prolongs the recovery. A module can be replaced.

@@ -100,7 +100,7 @@ def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     single_board = [run for run in runs if not run.analysis.link_counts and not run.in_realtime]
     blocks += remarks(runs, single_board, "A robot with one board has no links.")
     without_frames = [run for run in runs if run.analysis.link_counts and run not in linked]
-    blocks += remarks(runs, without_frames, "The run ended before the first frame was sent.")
+    blocks += remarks(runs, without_frames, "No frame was sent in the reported time.")
     untimed = [run for run in linked if run not in latencies]
     for reason in (NO_WALL_TIME, NO_SHARED_CLOCK, NOT_TIMED):
         blocks += remarks(runs, [run for run in untimed if _untimed_reason(run) == reason], reason)
