@@ -223,3 +223,21 @@ def test_harmless_delays_with_a_slower_recovery_hide_no_other_fault(event, name)
     printed = after_events(*delays, other, settings=["election.rounds=8"])
     assert f"0.65 to 0.99 s {name}" in " ".join(printed)
     assert printed[-1].startswith("1 more")
+
+
+@pytest.mark.slow
+def test_each_kind_of_fault_keeps_its_largest_among_many_cuts():
+    cuts = 'at_s=0.09, do="cut", link="knee-hip", duration_s=0.05, every_s=0.1, count=7'
+    motor, push = 'do="motor", joint="knee", fault="off"', 'do="push", segment="trunk"'
+    events = (
+        cuts,
+        f"at_s=0.8, {motor}, duration_s=0.01",
+        f"at_s=0.85, {motor}, duration_s=0.05",
+        f"at_s=0.92, {push}, force_n=1, duration_s=0.05",
+        f"at_s=1, {push}, force_n=40, duration_s=0.02",
+    )
+    assert "0.85 to 0.9 s knee motor: off" in after_events(*events)
+    tables = ", ".join(f"{{{event}}}" for event in events)
+    run = recordings.run("paper", "run.duration_s=1.2", f"event=[{tables}]")
+    faults = opening(analyse_recording(recordings.recording(run), "run"), several=False).faults
+    assert [time for time, text in faults if "cut" not in text] == ["0.85 to 0.9 s", "1 to 1.02 s"]
