@@ -14,7 +14,7 @@ from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.reading import read_recording
 from decmesh.report.opening import opening
 from decmesh.report.runs import analyse_recording
-from protocol.robot.events import Admission, Departure, LinkChange, Push, ReferenceChange
+from protocol.robot.events import Admission, Departure, LinkChange, Plug, Push, ReferenceChange
 from tests.commands import decmesh
 from tests.decmesh.recordings import run
 
@@ -108,3 +108,10 @@ def test_a_fall_in_the_follow_up_names_the_joint_without_a_board(tmp_path):
     unplug = '--set=event=[{at_s=1, do="unplug", joint="hip"}]'
     result = decmesh("test", "paper", "--set=run.duration_s=1.2", unplug, cwd=tmp_path)
     assert "when the run ended, hip had had no board since 1.00 s and was limp" in result.stdout
+
+
+def test_a_boot_is_no_time_in_which_the_board_was_unplugged():
+    plugged = (2000, Departure(2, "unplugged")), (2300, Plug(2))
+    starting, back = with_events(*plugged), with_events(*plugged, (2700, Admission(2, 2)))
+    assert descriptions(starting) == ["hip unplugged (2 s to 2.3 s, then starting)"]
+    assert fall_cause(back).endswith("hip unplugged (2 s to 2.3 s, then starting until 2.7 s)")
