@@ -4,11 +4,12 @@ from collections import Counter
 from math import isnan
 from typing import Any
 
-from decmesh.metrics.network.consensus_summary import counted_percentiles, with_failures
+from decmesh.metrics.network.consensus_summary import with_failures
 from decmesh.metrics.posture.indices import count_elections
 from decmesh.metrics.summary import finite_json
 from decmesh.recording.epochs import NEVER, Epochs
 from decmesh.tabular.columns import Floats
+from decmesh.text.consensus_rows import failure_text
 from protocol.robot.scenario import ElectionSettings
 
 
@@ -20,7 +21,9 @@ class ElectionTally:
         self._totals = Counter(epochs=0, enabled_0=0, enabled_1=0, enabled_2_or_more=0)
         self._rounds = Counter({NEVER: 0})
         self._latencies_ms = Counter[float]()
-        self._contested_ms = Counter[float]()
+        self._unopposed = 0
+        self._won = {"rounds": Counter[float](), "latency_ms": Counter[float]()}
+        """The contested elections that succeeded, as `election_samples` selects them."""
 
     def add(self, election: ElectionSettings, completed: Epochs, agreement_ms: Floats) -> None:
         """Count some elections, given their times to agreement."""
@@ -28,9 +31,18 @@ class ElectionTally:
         self._rounds.update(totals.pop("rounds_to_agreement"))
         self._totals.update(totals)
         self._latencies_ms.update(ms for ms in agreement_ms.tolist() if not isnan(ms))
-        contested_ms = agreement_ms[completed.agreed_after > 0]
-        self._contested_ms.update(ms for ms in contested_ms.tolist() if not isnan(ms))
-        self.failed += int(completed.failed(election).sum())
+        rounds, failed = completed.rounds_to_agreement, completed.failed(election)
+        self.failed += int(failed.sum())
+        self._unopposed += int(((rounds == 0) & ~failed).sum())
+        for counts, values in zip(self._won.values(), (rounds, agreement_ms), strict=True):
+            counts.update(values[(rounds > 0) & ~failed].tolist())
+
+    def contested(self) -> dict[str, Any] | None:
+        """Return the report's figures of the contested elections; None if all were contested."""
+        total, won = self._totals["epochs"] - self._unopposed, self._won["rounds"].total()
+        ranked = {key: with_failures(counts, total - won) for key, counts in self._won.items()}
+        failures = failure_text(won, total, self._rounds[NEVER])
+        return {**finite_json(ranked), "failures": failures} if self._unopposed else None
 
     def figures(self, due_epochs: int) -> dict[str, Any]:
         """Return the totals, under the keys that `summary.json` has in `consensus`.
@@ -43,5 +55,4 @@ class ElectionTally:
             "rounds_to_agreement": {**self._rounds},
             "time_to_leader_samples": due_epochs,
             "latency_ms": finite_json(with_failures(self._latencies_ms, failures)),
-            "contested_latency_ms": counted_percentiles(self._contested_ms),
         }

@@ -9,8 +9,9 @@ import pytest
 
 from decmesh.live import event_views, fault_spans
 from decmesh.live.event_views import LiveEvents
-from decmesh.live.fault_spans import LiveFaults, recorded_faults
+from decmesh.live.fault_spans import LiveFaults
 from decmesh.live.recorded_run import RecordedRun
+from decmesh.metrics.injected.fault_log import faults_in_range
 from decmesh.recording.trajectory import trajectory
 from plant_server.process.event_log import EventLog
 from plant_server.spool.spool import SpoolWriter
@@ -48,7 +49,7 @@ def test_a_running_robot_lists_the_faults_and_outages_of_its_recording():
     source = traced(50)
     live = LiveFaults(source.scenario)
     live.add(events_of(source))
-    recorded = recorded_faults(trajectory(source.scenario, source.ticks, source.outcome))
+    recorded = faults_in_range(trajectory(source.scenario, source.ticks, source.outcome))
     listed = [
         sorted((f.first_tick, f.end_tick, f.name) for f in faults if f.end_tick < 500)
         for faults in (live.since(0), recorded)

@@ -74,9 +74,6 @@ def check_against_recording(source, latest):
         times_ms = election_latency(run, epochs).agreement_ms[rows]
         due = len(range(-(-first // election.period_ticks), last // election.period_ticks + 1))
         assert totals.consensus["latency_ms"] == ranked(times_ms[~np.isnan(times_ms)], due)
-        contested_ms = times_ms[epochs.rounds_to_agreement[rows] > 0]
-        longest_ms = max(contested_ms, default=None)
-        assert (totals.consensus["contested_latency_ms"] or {}).get("max") == longest_ms
 
 
 @pytest.mark.quick_cases(1)

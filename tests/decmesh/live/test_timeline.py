@@ -116,7 +116,8 @@ def test_a_running_robot_shows_the_same_as_its_recording(name, tmp_path, monkeyp
     routes = recorded_routes([recorded(name)])
     assert cells == [{**cell, "wall_latency_ms": None} for cell in get(routes, "range")["cells"]]
     assert get(live, "epochs")["consensus"].items() <= get(routes, "figures")["consensus"].items()
-    assert get(live, "epochs")["failed"] == get(routes, "figures")["failed"]
+    for key in ("failed", "contested"):
+        assert get(live, "epochs")[key] == get(routes, "figures")[key]
     for cell in cells[:-1]:  # The last may have pending messages.
         actual, expected = (get(source, "epoch", number=cell["epoch"]) for source in (live, routes))
         for message in actual["messages"] + expected["messages"]:

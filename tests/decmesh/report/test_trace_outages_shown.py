@@ -4,7 +4,9 @@ import pytest
 from matplotlib import style
 from matplotlib.colors import to_hex
 
+from decmesh.live.fault_spans import fault_spans
 from decmesh.metrics.injected.event_timeline import SpanKind
+from decmesh.metrics.injected.fault_log import faults_in_range
 from decmesh.plots.fault_marks import COLOUR, OUTAGE_SHADE, SHADE
 from decmesh.plots.figures import STYLE, stacked_figure
 from decmesh.recording.time_range import TimeRange
@@ -49,7 +51,12 @@ def test_a_table_lists_the_longest_outages_first(folder):
     ("times_s", "entries", "outages"),
     [
         ((1.2, 1.5), [("1.3 to 1.42 s", "1 outage of up to 120 ms")], [("1.300", "120")]),
-        ((0.8, 0.95), [("0.8 to 0.93 s", "1 outage of up to 130 ms")], [("0.800", "130")]),
+        ((0.8, 0.95), [("0.6 to 0.93 s", "1 outage of up to 330 ms")], [("0.600", "330")]),
+        (
+            (0.7, 0.8),
+            [("from 0.6 s", "1 outage, the longest at least 200 ms")],
+            [("0.600", "≥200")],
+        ),
         ((1.45, 1.55), [], []),
     ],
 )
@@ -69,3 +76,9 @@ def test_the_plots_name_the_longest_outages_and_set_them_apart_from_delays(folde
     assert [to_hex(each.get_facecolor()) for each in axes.collections] == [SHADE, OUTAGE_SHADE]
     kinds = [span.kind for span in run.analysis.spans]
     assert (kinds.count(SpanKind.CUT), kinds.count(SpanKind.FAULTS)) == (len(LOST), 1)
+
+
+def test_the_live_page_draws_outages_like_cuts(folder):
+    run = read_runs([folder])[0].recording.trajectory
+    kinds = [span.kind for span in fault_spans(faults_in_range(run), run.end_tick)]
+    assert (kinds.count("cut"), kinds.count("link")) == (len(LOST), 1)

@@ -13,6 +13,7 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import MaxNLocator, PercentFormatter
 
+from decmesh.metrics.election_samples import ElectionSamples, Samples
 from decmesh.metrics.measures.table import LATENCY, ROUNDS, WALL_LATENCY
 from decmesh.plots.drawing import PALE
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
@@ -20,7 +21,6 @@ from decmesh.plots.legends import add_legend
 from decmesh.plots.limit_lines import draw_limits, range_with_limits
 from decmesh.plots.text_size import wrapped
 from decmesh.report.charts.distributions import log_limits, log_ms_axis
-from decmesh.report.election_samples import ElectionSamples, Samples
 from decmesh.report.limits import on_series
 from decmesh.scenario.requirements import Requirement
 from decmesh.tabular.columns import Floats

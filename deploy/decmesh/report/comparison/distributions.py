@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from functools import partial
 
+from decmesh.metrics.election_samples import election_samples
 from decmesh.report.charts.cumulative import cumulative
-from decmesh.report.election_samples import election_samples
 from decmesh.report.page import Figure, Remark
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, by_leg

@@ -5,11 +5,13 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from decmesh.live.election_tally import ElectionTally
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.election_samples import Samples, election_samples
 from decmesh.report.charts.cumulative import STEPS_MAX, cumulative, curve
 from decmesh.report.comparison.measures import measure_rows
-from decmesh.report.election_samples import Samples, election_samples
 from decmesh.report.page import Figure, Remark
+from decmesh.text.consensus_rows import consensus_rows
 from tests.decmesh.recordings import recording, run
 from tests.decmesh.report.pages import composed
 
@@ -56,7 +58,7 @@ def test_epochs_that_began_in_agreement_are_counted_and_not_drawn():
     assert "2 of 5 (40 %)" in legend(figure)[0]
     rows = dict(measure_rows([RunAnalysis(sticky), RunAnalysis(plain)]))
     assert rows["began in agreement"] == ("2 of 5 (40 %)", "0 of 5 (0 %)")
-    assert rows["others: latency"][0] == "p50 2, max 2 ms (in 1 of 3)"
+    assert rows["others: latency"][0] == "no median (2 of 3 without a result)"
     (opening,) = composed(sticky)[0].openings
     assert "2 of 5 (40 %)" in opening.notes[0]
     assert {each.detail for each in opening.headlines[:2]} == {"no median\n2 of 3 never agreed"}
@@ -135,3 +137,18 @@ def test_only_max_consensus_appears_under_its_name(protocol):
     other = recording(run("paper", SHORT, f"election.protocol={protocol}", "election.rounds=4"))
     page, _pictures = composed(recording(run("paper", SHORT)), other)
     assert ("Max-consensus in detail" in page.html()) == (protocol == "max-consensus")
+
+
+@pytest.mark.parametrize(
+    ("cut_s", "median", "text", "note"),
+    [("0.25", None, "no median", "7 of 9"), ("0.75", 2, "median 2", "2 of 9")],
+)
+def test_terminal_and_live_page_rank_failed_contested_elections_last(cut_s, median, text, note):
+    plain = run("paper", "run.duration_s=1", CUT.replace("0.25", cut_s))
+    part, tally = RunAnalysis(agreeing_until(100, plain)), ElectionTally()
+    rows = dict(consensus_rows(part.summary["consensus"], part, verbose=False))
+    assert rows["Contested"] == f"rounds: {text} ({note} never agreed)"
+    tally.add(plain.scenario.election, part.epochs, part.latency.agreement_ms)
+    ranked = {"p50": median, "p99": None, "max": None}
+    expected = {"rounds": ranked, "latency_ms": ranked, "failures": f"{note} never agreed"}
+    assert tally.contested() == expected

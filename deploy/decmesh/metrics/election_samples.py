@@ -7,12 +7,13 @@
 3. A successful election without a wall-clock time is left out of that quantity and of its total.
 """
 
+from collections import Counter
 from dataclasses import dataclass
 from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.network.latency import Distribution, spread
+from decmesh.metrics.network.consensus_summary import Percentiles, with_failures
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.tabular.columns import Floats
 
@@ -25,9 +26,9 @@ class Samples(NamedTuple):
     """The elections that make 100 %, including the failed ones."""
 
     @property
-    def distribution(self) -> Distribution | None:
-        """The percentiles of the values; None without any."""
-        return spread(self.values)
+    def ranked(self) -> Percentiles | None:
+        """The percentiles, in which a failed election is infinite; None without any value."""
+        return with_failures(Counter(self.values.tolist()), self.total - len(self.values))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
