@@ -27,7 +27,7 @@ from decmesh.tabular.confidence import is_most
 from protocol.robot.events import PERFECT, LinkCommand
 from protocol.robot.link_conditions import late_ticks_max, loss_rate
 
-MORE_ROUNDS = "these links need more election.rounds; see decmesh check"
+MORE_ROUNDS = "decmesh check shows whether any election.rounds suit these links"
 
 
 def links_fail_most(

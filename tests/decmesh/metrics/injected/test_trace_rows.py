@@ -43,5 +43,5 @@ def test_the_rows_beside_a_trace(settings, own, tmp_path):
 
 def test_a_warning_attributes_a_lost_ping_to_the_trace(tmp_path):
     (warning,) = traced_run(tmp_path, {}).summary["verdicts"]
-    assert "outage in the trace" in warning["message"]
+    assert "the trace's outages" in warning["message"]
     assert "100 %" not in warning["message"]
