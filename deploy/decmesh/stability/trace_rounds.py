@@ -92,6 +92,8 @@ class TraceElections(NamedTuple):
     """The rate, at 95 % confidence, of failures that a trace of this length can miss."""
     needed_s: float
     """The length of a trace with which that bound is 1 in 1,000."""
+    lost_sample_s: float
+    """The trace's interval, if a single lost sample is a long outage; otherwise 0."""
 
 
 Replayed = tuple[Recommendation, TraceElections]
@@ -213,11 +215,13 @@ def _figures(
     failed, isolated = outcomes.failed(rounds), outcomes.isolated(rounds)
     in_outages = _share(failed & ~rest[:, None])
     too_slow = _share(failed & outcomes.failed(outcomes.rounds_max) & ~isolated & rest[:, None])
-    longer = in_outages + too_slow > THOUSANDTH and outcomes.rounds_of_longer_period(rounds)
     failed_now, elections = outcomes.failed(scenario.election.rounds), trial_elections(scenario)
     loop_ticks, lengths = [loop.ticks for loop in loops.values()], outage_lengths(outcomes.split)
-    period_ticks = max(scenario.election.period_ticks, rounds + 1)
-    observation_ticks = max(period_ticks, *(loop.ticks / loop.samples for loop in loops.values()))
+    sample_ticks = max(loop.ticks / loop.samples for loop in loops.values())
+    observation_ticks = max(scenario.election.period_ticks, rounds + 1, sample_ticks)
+    is_sparse = bool((np.rint(lengths / sample_ticks) == 1).any())
+    needs_longer = in_outages * (not is_sparse) + too_slow > THOUSANDTH
+    longer = needs_longer and outcomes.rounds_of_longer_period(rounds)
     return TraceElections(
         min(loop_ticks) * tick_s,
         whole=_percentiles(replay.agreed, rounds, tick_s),
@@ -234,6 +238,7 @@ def _figures(
         longer_period=(*round_overrides(scenario, longer),) if longer else (),
         unseen_bound=upper_bound(0, max(int(min(loop_ticks) / observation_ticks), 1)),
         needed_s=ELECTIONS * observation_ticks * tick_s,
+        lost_sample_s=sample_ticks * tick_s * is_sparse,
     )
 
 

@@ -1,11 +1,20 @@
-"""Synthetic logs of `ping -D`, for several kinds of network."""
+"""Synthetic logs of `ping -D`, for several kinds of network, and their check."""
 
 from pathlib import Path
 from random import Random
 
+from typer.testing import CliRunner
+
+from decmesh.cli.application import app
+
 KINDS = "lan", "wifi", "bursts", "outages"
 RoundTrips = list[float | None]
 """In ms; None for a lost request."""
+
+
+def check(name, *settings, options=()):
+    arguments = [word for each in settings for word in ("--set", each)]
+    return CliRunner().invoke(app, ["check", name, *arguments, *options], catch_exceptions=False)
 
 
 def round_trips(kind: str, count: int, seed: int) -> RoundTrips:

@@ -6,9 +6,7 @@ from math import sqrt
 
 import numpy as np
 import pytest
-from typer.testing import CliRunner
 
-from decmesh.cli.application import app
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
@@ -18,7 +16,7 @@ from decmesh.scenario.uses import INSPECT
 from decmesh.stability.rounds import election_remedy
 from decmesh.stability.trace_rounds import EACH_SIDE, link_remedy, trace_rounds
 from protocol.process.exit_codes import ExitCode
-from tests.decmesh.stability.ping_logs import KINDS, round_trips, write_log
+from tests.decmesh.stability.ping_logs import KINDS, check, round_trips, write_log
 from tests.decmesh.studies.without_figures import without_figures
 
 pytestmark = pytest.mark.slow
@@ -32,11 +30,6 @@ def pulled_cable(tmp_path):
 def replayed(name, *settings):
     prepared = prepare(name, settings, INSPECT)
     return trace_rounds(prepared.scenario, link_loops(prepared.written.tree, prepared.scenario))
-
-
-def check(name, *settings, options=()):
-    arguments = [word for each in settings for word in ("--set", each)]
-    return CliRunner().invoke(app, ["check", name, *arguments, *options], catch_exceptions=False)
 
 
 def failures_in_a_long_run(*settings):
@@ -62,7 +55,7 @@ def test_long_runs_confirm_the_advice_for_random_logs(seed, kind, tmp_path):
 
 def test_a_long_outage_is_named_and_does_not_drive_the_rounds(pulled_cable):
     lines = check("paper", pulled_cable).stdout.splitlines()
-    assert lines[1].startswith("recommended: 4 rounds, so that no election fails")
+    assert lines[1].startswith("recommended: 4 rounds, but up to 33.4 % of elections fail")
     assert lines[2].endswith("rest of the trace, p50 4 rounds (4 ms), p99 4 rounds (4 ms)")
     assert lines[3].endswith("33.4 % that fail in an outage of 4 s")
     assert "a trace of 12 s can miss" in lines[4]

@@ -154,4 +154,5 @@ def test_only_a_delay_that_lasts_is_covered():
     (note,) = event_notes(timed)
     assert not late_ticks(timed)
     assert "at 2 s" in note
+    assert "stability verdicts" in note
     assert "decmesh test" in note

@@ -3,6 +3,8 @@
 from dataclasses import dataclass, field
 from typing import Any
 
+import numpy as np
+
 from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.link_names import named_pairs
 from decmesh.scenario.schema.event_tables import InitialLinkFaultTable
@@ -11,6 +13,8 @@ from decmesh.scenario.traces.samples import Trace
 from decmesh.scenario.traces.steps import Step, merged_steps, sample_state, state_lengths
 from protocol.robot.network import Link
 from protocol.robot.scenario import Scenario
+
+LASTING_S, NEAR_SHARE = 3, 0.9
 
 
 @dataclass(frozen=True)
@@ -28,6 +32,14 @@ class Loop:
         """The longest time in which all frames are lost."""
         lengths = state_lengths(self.steps, self.ticks)
         return max((ticks for state, ticks in lengths if state.loss == 1.0), default=0)
+
+    def slow_start_s(self, tick_s: float) -> int:
+        """Return the first second from which the median delay stays near its highest level."""
+        states, ticks = zip(*state_lengths(self.steps, self.ticks), strict=True)
+        delays = np.repeat([state.delay_ticks for state in states], ticks)
+        medians = [np.median(s) for s in np.array_split(delays, int(self.ticks * tick_s) or 1)]
+        lasting = np.min([np.roll(medians, -shift) for shift in range(LASTING_S)], axis=0)
+        return int((lasting + 1 >= NEAR_SHARE * lasting.max()).argmax())  # A tick is rounding.
 
 
 def loop_of(trace: Trace, timing: LinkTiming, traces: int = 1) -> Loop:
