@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from decmesh.live.live_elections import LiveElections
 from decmesh.live.timed_elections import TimedElections
-from decmesh.metrics.injected.faults import TRACE_OUTAGE, Fault, FaultKind
+from decmesh.metrics.injected.faults import Fault, FaultKind
 from decmesh.metrics.network.leader_causes import Relation, StretchCause
 from decmesh.metrics.network.leader_count import Stretch
 from decmesh.stability.election_network import epoch_timing
@@ -108,7 +108,7 @@ class LiveCauses:
             fault
             for fault in near
             if fault.first_tick < covered + self._election_ticks
-            and (fault.kind is not FaultKind.LINK or fault.effect_text == TRACE_OUTAGE)
+            and (fault.kind is not FaultKind.LINK or fault.is_trace_outage)
         ]
         if len(blocking) != 1 or (cut := blocking[0]).kind is not FaultKind.CUT:
             return None

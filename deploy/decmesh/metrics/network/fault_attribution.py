@@ -14,7 +14,7 @@ from typing import NamedTuple
 import numpy as np
 from msgspec.structs import replace
 
-from decmesh.metrics.injected.faults import CAUSES_MAX, TRACE_OUTAGE, Fault, fault_list
+from decmesh.metrics.injected.faults import CAUSES_MAX, Fault, fault_list
 from decmesh.metrics.injected.merged_faults import merged_faults
 from decmesh.metrics.network.election_recovery import START, OpenSeries, Problem
 from decmesh.metrics.network.election_suspects import Suspect, lacked_observations, missed_deadlines
@@ -232,7 +232,7 @@ class FailedElections:
     def _counted_causes(self) -> list[str]:
         """List the faults that explain the most elections, in chronological order."""
         found = dict(self.by_fault())
-        if len(outages := [each for each in found if each.effect_text == TRACE_OUTAGE]) > 1:
+        if len(outages := [each for each in found if each.is_trace_outage]) > 1:
             rows = np.unique(np.concatenate([found.pop(each) for each in outages]))
             found[Fault(0, self._run.end_tick, "the trace's outages")] = rows
         counts = Counter({fault: len(rows) for fault, rows in found.items()})
