@@ -8,6 +8,7 @@ from decmesh.scenario.load import load
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.traces.loops import link_loops
 from decmesh.scenario.uses import INSPECT
+from decmesh.tuning.confirmed_check import slow_start_s
 from protocol.process.exit_codes import ExitCode
 from tests.decmesh.stability.ping_logs import KINDS, check, round_trips, write_log
 
@@ -76,4 +77,4 @@ def test_spikes_and_outages_need_no_second_trial(kind, tmp_path):
     times[700:800] = [56.0] * 100
     prepared = prepare("paper", [write_log(tmp_path / "log.txt", times)], INSPECT)
     (loop,) = {*link_loops(prepared.written.tree, prepared.scenario).values()}
-    assert loop.slow_start_s(prepared.scenario.run.tick_s) == 0
+    assert slow_start_s(loop, prepared.scenario.run.tick_s) == 0

@@ -61,9 +61,10 @@ INTEGER_SUMS = {
     "protocol/robot/structure.py": 1,
     "protocol/wire/floods.py": 2,
     "deploy/decmesh/scenario/stimulus_file.py": 1,
+    "deploy/decmesh/scenario/traces/csv_losses.py": 1,
     "deploy/decmesh/scenario/traces/gaps.py": 3,
     "deploy/decmesh/scenario/traces/ping_log.py": 1,
-    "deploy/decmesh/scenario/traces/steps.py": 1,
+    "deploy/decmesh/scenario/traces/steps.py": 2,
 }
 """Number of uses of `sum` that add integers only. Floats need `ordered_sum`."""
 

@@ -3,18 +3,15 @@
 from dataclasses import dataclass, field
 from typing import Any
 
-import numpy as np
-
 from decmesh.scenario.link_delays import LinkTiming
 from decmesh.scenario.link_names import named_pairs
 from decmesh.scenario.schema.event_tables import InitialLinkFaultTable
 from decmesh.scenario.traces.replays import replays
 from decmesh.scenario.traces.samples import Trace
 from decmesh.scenario.traces.steps import Step, merged_steps, sample_state, state_lengths
+from protocol.arithmetic.functions import ordered_sum
 from protocol.robot.network import Link
 from protocol.robot.scenario import Scenario
-
-LASTING_S, NEAR_SHARE = 3, 0.9
 
 
 @dataclass(frozen=True)
@@ -33,22 +30,14 @@ class Loop:
         lengths = state_lengths(self.steps, self.ticks)
         return max((ticks for state, ticks in lengths if state.loss == 1.0), default=0)
 
-    def slow_start_s(self, tick_s: float) -> int:
-        """Return the first second from which the median delay stays near its highest level."""
-        states, ticks = zip(*state_lengths(self.steps, self.ticks), strict=True)
-        delays = np.repeat([state.delay_ticks for state in states], ticks)
-        medians = [np.median(s) for s in np.array_split(delays, int(self.ticks * tick_s) or 1)]
-        lasting = np.min([np.roll(medians, -shift) for shift in range(LASTING_S)], axis=0)
-        return int((lasting + 1 >= NEAR_SHARE * lasting.max()).argmax())  # A tick is rounding.
-
 
 def loop_of(trace: Trace, timing: LinkTiming, traces: int = 1) -> Loop:
     """Convert a trace that repeats, and is one of a robot's `traces`. Raises `ResolutionError`."""
     assert trace.duration_s
     ticks = max(round(1e3 * trace.duration_s / timing.tick_ms), 1)
     steps = merged_steps(trace, ticks, timing, traces)
-    lost = sum(sample.loss for sample in trace.samples)
-    late = sum(sample_state(sample, timing).loss - sample.loss for sample in trace.samples)
+    lost = ordered_sum(sample.loss for sample in trace.samples)
+    late = ordered_sum(sample_state(each, timing).loss - each.loss for each in trace.samples)
     return Loop(ticks, tuple(s for s in steps if s.tick < ticks), len(trace.samples), late > lost)
 
 
