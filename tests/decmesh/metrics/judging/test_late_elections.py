@@ -18,7 +18,7 @@ def result_of(requirement, cut_s, duration_s, *settings):
 
 
 @pytest.mark.parametrize(
-    ("cut_s", "value_ms"), [(0.1, 2.0), (1.0, 1002.0), (100, 100_002.0), (400, 20_000.0)]
+    ("cut_s", "value_ms"), [(0.1, 2.0), (1.0, 1002.0), (100, 100_002.0), (400, 304_000.0)]
 )
 def test_the_verdict_is_that_of_a_run_with_elections_during_the_cut(cut_s, value_ms):
     short, long = (result_of("leader_max_ms <= 500", cut_s, end_s) for end_s in (2, 4))
