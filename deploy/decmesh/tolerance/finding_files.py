@@ -128,7 +128,7 @@ class Findings:
         )
         if (fault := search.shortest) is None:
             return row
-        boots = target.kind == "unplug" and boards[target.boards[0]].clock.start_up_ticks > 0
+        boots = target.traits.is_swap and boards[target.boards[0]].clock.start_up_ticks > 0
         plan = Plan((fault,))
         name = f"{target.kind}-{target.name.replace('.', '-')}"
         finding = self.save(

@@ -134,7 +134,8 @@ def _candidates(
     for name in (kind, *(f"{kind} {pattern}" for pattern in patterns)):
         targets = _targets(name, subject)
         supported_ms = min((_supported_ms(target, rows) for target in targets), default=0.0)
-        limits_ms = [int(supported_ms)] if kind == "unplug" else LIMITS_MS
+        is_exact = all(target.traits.is_swap for target in targets)
+        limits_ms = [int(supported_ms)] if is_exact else LIMITS_MS
         limit_ms = max((limit for limit in limits_ms if limit <= supported_ms), default=0)
         if limit_ms and _space(name, _duration(limit_ms), subject):
             keys = frozenset((target.kind, target.name) for target in targets)
@@ -154,7 +155,7 @@ def _supported_ms(target: Target, rows: Mapping[RowKey, ToleranceRow]) -> float:
     """Return the outage that a target's row supports with each of its fault types, or 0."""
     if (row := rows.get((target.kind, target.name))) is None:
         return 0.0
-    if target.kind == "unplug":
+    if target.traits.is_swap:
         return round(1e3 * (row.passes_at_s or 0.0), 6)
     passed = [outage for outage in row.outages if not outage.failed]
     limits_s = [

@@ -105,6 +105,11 @@ class FaultTraits:
         return self.row == "basic"
 
     @property
+    def is_swap(self) -> bool:
+        """Whether it takes a board away, so that its row has a safe duration and a recovery."""
+        return self.part.removes_board
+
+    @property
     def is_directed(self) -> bool:
         """Whether it hits one direction of a link."""
         return self.scope == "each direction"
