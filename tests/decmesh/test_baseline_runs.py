@@ -140,7 +140,7 @@ def test_every_board_can_have_one_without_moving_differently(more):
     alone = decmesh.run("paper", set=SHORT | more)
     side = "left_" * ("body.legs" in more)
     for baseline in "built-in", "models:Pd":
-        compared = decmesh.run("paper", set=keys(None, baseline, "*") | more)
+        compared = decmesh.run("paper", set=keys(None, baseline, "*") | more, follow_up=False)
         for name in (f"{side}{joint}.mean_torque_nm" for joint in ("ankle", "knee", "hip")):
             assert compared.measures[name] == alone.measures[name]
         assert (compared.measures[f"{side}hip.mismatch_nm"] > 0) == (baseline != "built-in")
