@@ -166,6 +166,7 @@ def test_a_copy_matches_the_built_in_board_under_faults(incomplete, tmp_path):
         "election.period_s=0.02",
         "election.rounds=8",
         f"election.incomplete={incomplete}",
+        'allow=["failed-elections"]',  # With keep-last, these links fail all of them.
         f'link=[{{link="all", {faults}, reorder=0.2}}]',
         f"event=[{', '.join(events)}]",
     ]
