@@ -15,7 +15,7 @@ from decmesh.evaluation.stance import STANCE_TOLERANCES, stance_states
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.obstacles import INCIDENTAL
 from decmesh.metrics.judging import gates
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up import FollowUpPolicy, has_users_code
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.recording.trajectory import Simulation, Trajectory
@@ -41,12 +41,7 @@ def trial_warnings(analysis: RunAnalysis) -> list[RunVerdict]:
 
 def can_end_early(scenario: Scenario) -> bool:
     """Return whether runs of a scenario may end when they have recovered."""
-    return not (scenario.requirements or scenario.emulated or can_hide_state(scenario))
-
-
-def can_hide_state(scenario: Scenario) -> bool:
-    """Return whether a robot runs the user's code, whose state its motion need not show."""
-    return bool(scenario.rig.sources or scenario.rig.firmware or scenario.has_step_boards)
+    return not (scenario.requirements or scenario.emulated or has_users_code(scenario))
 
 
 def checkpoints(run: Trajectory) -> Checkpoints:
