@@ -13,7 +13,7 @@ from decmesh.metrics.injected.intervals import NEVER, Interval
 from decmesh.metrics.injected.link_history import LinkHistory
 from decmesh.metrics.injected.part_history import PartHistory
 from decmesh.metrics.injected.unplugs import Timeline
-from decmesh.recording.trajectory import Trajectory
+from decmesh.recording.event_range import EventRange
 from protocol.robot.body_changes import BodyCommand, Refit
 from protocol.robot.events import (
     Admission,
@@ -147,7 +147,7 @@ _RECENT = deque[tuple[FaultHistory, int]](maxlen=6)
 """Each with its number of events. A run and its follow-up need three each with two legs."""
 
 
-def fault_history(run: Trajectory) -> FaultHistory:
+def fault_history(run: EventRange) -> FaultHistory:
     """Return the history of a run, which is cached by the identity of its scenario and events."""
     for history, count in tuple(_RECENT):
         is_same = history.events is run.events and history.scenario is run.scenario

@@ -12,14 +12,14 @@ import numpy as np
 from decmesh.metrics.injected.fault_log import traced_links
 from decmesh.metrics.injected.faults import Fault, FaultKind
 from decmesh.metrics.judging.durations import timed_end
-from decmesh.recording.trajectory import Trajectory
+from decmesh.recording.event_range import EventRange
 from decmesh.scenario.traces.unused_part import WINDOW_S
 from decmesh.tabular.columns import Floats
 
 FACTOR, LOSS_MARGIN, DELAY_MARGIN_S = 2.0, 0.15, 0.005
 
 
-def bad_stretches(run: Trajectory, tick: int) -> Iterator[Fault]:
+def bad_stretches(run: EventRange, tick: int) -> Iterator[Fault]:
     """Yield each stretch before a tick that is worse than all whose outcome is known then."""
     window = max(round(WINDOW_S / run.tick_s), 1)
     known_tick = max(tick - timed_end(run.scenario, 0), window)

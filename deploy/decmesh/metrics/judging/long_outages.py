@@ -9,11 +9,11 @@ the rule that also applies to the part of a trace that the run omits (`unused_pa
 from decmesh.metrics.injected.fault_log import trace_outages
 from decmesh.metrics.injected.faults import Fault
 from decmesh.metrics.judging.durations import timed_end
-from decmesh.recording.trajectory import Trajectory
+from decmesh.recording.event_range import EventRange
 from decmesh.scenario.traces.unused_part import OUTAGE_FACTOR, OUTAGE_MARGIN_S
 
 
-def long_outages(run: Trajectory, tick: int) -> list[Fault]:
+def long_outages(run: EventRange, tick: int) -> list[Fault]:
     """Return the outages that are materially longer than any whose outcome is known at a tick."""
     ticks = {each: each.end_tick - each.first_tick for each in trace_outages(run)}
     known = (ticks[each] for each in ticks if timed_end(run.scenario, each.end_tick) <= tick)

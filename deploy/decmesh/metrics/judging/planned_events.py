@@ -1,16 +1,16 @@
 """The events that a run would have after its end, without simulating it."""
 
-from dataclasses import replace
 from typing import Any
 
 from decmesh.recording.continuation import unreached_events
+from decmesh.recording.event_range import EventRange
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.execution_order import execution_order
 from plant_server.session.command_queue import CommandQueue
 from protocol.robot.events import Admission, Event, Plug, Ready, Unplug
 
 
-def planned_range(run: Trajectory, facts: dict[str, Any], tick: int) -> Trajectory:
+def planned_range(run: Trajectory, facts: dict[str, Any], tick: int) -> EventRange:
     """Return an empty time range at a later tick, with the events that are executed before it."""
     queued = (*unreached_events(run, facts).events, *run.scenario.rig.late_plugs)
     due = CommandQueue([*_open_plugs(run), *((each.tick, each.command) for each in queued)])
@@ -20,7 +20,7 @@ def planned_range(run: Trajectory, facts: dict[str, Any], tick: int) -> Trajecto
             later += [] if isinstance(each.command, Ready) else [(each.tick, each.command)]
             later += [] if each.admitted is None else [(each.tick, Admission(each.admitted, 1))]
     events = [*run.events, *later] if later else run.events  # One list has one fault history.
-    return replace(run.rows(slice(0, 0)), events=events, start_tick=tick)
+    return EventRange(scenario=run.scenario, events=events, ending=run.ending, start_tick=tick)
 
 
 def _open_plugs(run: Trajectory) -> list[tuple[int, Plug]]:

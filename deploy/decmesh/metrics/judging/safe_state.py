@@ -6,7 +6,7 @@ This happens if a board's plausibility checks reject a working sensor.
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from decmesh.metrics.injected.fault_log import FaultLog
+from decmesh.metrics.injected.fault_log import fault_intervals
 from decmesh.metrics.injected.faults import FaultKind
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_spans
@@ -56,7 +56,7 @@ def _fault_ticks(run: Trajectory, board: int) -> Sequence[tuple[int, int]]:
     has_links = board not in run.scenario.holders
     return [
         (fault.first_tick, fault.end_tick + _recovery_ticks(settings))
-        for fault in FaultLog(run).intervals
+        for fault in fault_intervals(run)
         if (has_links and fault.kind in (FaultKind.CUT, FaultKind.OUTAGE))
         or (fault.joint == settings.joint and fault.kind in (FaultKind.SENSOR, FaultKind.OUTAGE))
     ]

@@ -21,7 +21,7 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
-from decmesh.metrics.injected.fault_log import FaultLog
+from decmesh.metrics.injected.fault_log import fault_intervals
 from decmesh.metrics.injected.faults import Fault
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats, Integers
@@ -48,7 +48,7 @@ def fade_tick(
 
     The regular swings begin in the rows `starts`. They have faded if the run has that duration.
     """
-    faults, faded_row = FaultLog(run).intervals, 0
+    faults, faded_row = fault_intervals(run), 0
     while len(starts):
         first = int(starts[0])
         if faded_row and not _has_new_cause(run, faults, faded_row, first):
