@@ -2,14 +2,18 @@
 
 The loss, delay and traces that links have from start to end describe the robot's network. So does
 an event of the first epoch that never ends. Other events and dead links do not, so the failures
-that they or other faults touch are left out, unless the delays alone must fail every election. So
-are those before a heal. The rest must outnumber the correct elections at 95 % confidence: 5 of 5,
-15 of 20, or 59 of 100.
+that they or other faults touch are left out. So are those before a heal. The rest must outnumber
+the correct elections at 95 % confidence: 5 of 5, 15 of 20, or 59 of 100.
+
+Nothing is left out if the conditions alone are predicted to fail most elections, even at their
+mildest. A further fault would otherwise let a failing network pass.
 
 The trials of `stress` and of claims ask whether the robot stands, and do not apply this rule.
 """
 
 from collections.abc import Iterator
+
+from msgspec.structs import replace
 
 from decmesh.metrics.injected.faults import Fault, dead_or_perfect, faulty_links
 from decmesh.metrics.injected.history import fault_history
@@ -26,6 +30,8 @@ from decmesh.tabular.columns import Flags
 from decmesh.tabular.confidence import is_most
 from protocol.robot.events import PERFECT, LinkCommand
 from protocol.robot.link_conditions import late_ticks_max, loss_rate
+from protocol.robot.scenario import Scenario
+lazy from decmesh.stability.agreement import most_would_fail
 
 MORE_ROUNDS = "decmesh check shows whether any election.rounds suit these links"
 
@@ -40,12 +46,12 @@ def links_fail_most(
     """Return whether most elections failed with no other excuse than the links' conditions."""
     failed, scenario = FailedElections(run, epochs), run.scenario
     correct = len(epochs.number) - len(failed.rows)
-    if len(failed.rows) <= correct or not (suspects.losses or suspects.delays):
+    if not (is_most(len(failed.rows), len(epochs.number)) and (suspects.losses or suspects.delays)):
         return False
     election = scenario.election
     is_predicted = not (scenario.has_custom_election or election.has_own_timers or election.air)
     if suspects.delays and is_predicted and must_fail(scenario):
-        return is_most(len(failed.rows), len(epochs.number))
+        return True
     events, after_ticks = [*_link_events(run)], election.period_ticks
     if scenario.has_custom_election:  # It gets time to recover.
         events, after_ticks = [*events, Suspect(START)], reaction_ticks(run)
@@ -54,7 +60,20 @@ def links_fail_most(
     attribute_touched(failed, suspects._replace(losses=[], delays=[]), reach, paused)
     failed.attribute_to_misses(times)
     rest = int((failed.unexplained & ~epochs.stale[failed.rows]).sum())
-    return is_most(rest, correct + rest)
+    return is_most(rest, correct + rest) or (is_predicted and most_would_fail(_mildest(run)))
+
+
+def _mildest(run: Trajectory) -> Scenario:
+    """Return the scenario without events and with the best value of each initial link parameter."""
+    links, mildest = fault_history(run).links, []
+    for each in run.scenario.link_faults:
+        states = {link for _, _, link in links.states((each.sender, each.receiver))}
+        states.add(PERFECT._replace(**each.changes))
+        best = {key: min(getattr(link, key) for link in states) for key in each.changes}
+        if "burst_end" in best:
+            best["burst_end"] = max(link.burst_end for link in states)
+        mildest.append(replace(each, changes=best))
+    return replace(run.scenario, events=(), link_faults=tuple(mildest))
 
 
 def _link_events(run: Trajectory) -> Iterator[Suspect]:

@@ -1,5 +1,7 @@
 """The conditions of a scenario's links excuse some failed elections, but not most."""
 
+from random import Random
+
 import pytest
 
 import decmesh
@@ -31,6 +33,10 @@ def event(do, at_s, **keys):
         event("delay", 0.0, delay_ms=2),
         event("loss", 0.0, loss=0.7),
         {"link.loss": 0.7} | event("delay", 0.0, delay_ms=1, link="knee-hip"),
+        {"link.loss": 0.8} | event("loss", 2.9, loss=0.79),
+        {"link.loss": 0.8} | event("loss", 0.2, loss=0.81),
+        {"link.loss": 0.8} | event("loss", 0.0, loss=0.9, duration_s=5),
+        {"link.loss": 0.8} | event("cut", 0.1, link="knee-hip", duration_s=2.8),
     ],
 )
 def test_links_that_fail_most_elections_fail_the_run(settings):
@@ -46,6 +52,8 @@ def test_links_that_fail_most_elections_fail_the_run(settings):
         event("delay", 0.0, delay_ms=2, duration_s=5),
         event("loss", 0.0, loss=0.7, duration_s=5),
         event("loss", 0.5, loss=0.7),
+        {"link.loss": 0.8} | event("loss", 2.5, loss=0.05),
+        {"link.loss": 0.2} | event("loss", 0.2, loss=0.8),
         {"link": [{"link": "knee-hip", "loss": 1}], "failsafe.mode": "fail-operational"},
     ],
 )
@@ -56,3 +64,14 @@ def test_events_dead_links_and_few_elections_do_not(settings):
 def test_a_custom_election_gets_time_to_recover():
     assert status(SLOW, "hysteresis") != "fail"
     assert status(SLOW | {"run.duration_s": 6}, "hysteresis") == "fail"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(6))
+def test_a_timed_fault_does_not_change_the_verdict_on_lasting_bursts(seed):
+    random, is_heavy = Random(seed), seed % 2 == 0
+    start = random.uniform(0.6, 0.9) if is_heavy else random.uniform(0.01, 0.04)
+    links = {"link.burst_start": start, "link.burst_end": 0.15, "run.seed": seed}
+    worse = event("loss", 0.1, loss=random.uniform(0.7, 0.9), duration_s=2.8)
+    alone = decmesh.run("paper", set={"run.duration_s": 3} | links, follow_up=False)
+    assert (alone.status == "fail") == (status(links | worse) == "fail") == is_heavy
