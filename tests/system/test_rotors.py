@@ -1,12 +1,8 @@
 """`actuator.armature_kg_m2` with the rest of the product."""
 
-import numpy as np
 import pytest
 
 from decmesh.launch.twin import Twin
-from decmesh.metrics.posture.foot_margin import cop_m
-from decmesh.metrics.posture.sole_needed import centre_of_pressure
-from decmesh.recording.trajectory import simulated
 from decmesh.scenario.inverse_tables import module_table
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.module_file import read_module
@@ -63,11 +59,3 @@ def test_the_linear_model_includes_the_rotor():
     inertia_kg_m2 = link.inertia_kg_m2 + link.mass_kg * link.com_m**2 + 500.0
     response = linear_plant(scenario).torques[1, 0] / scenario.run.tick_s
     assert response == pytest.approx(1.0 / inertia_kg_m2, rel=1e-5)
-
-
-@pytest.mark.slow
-def test_the_centre_of_pressure_follows_the_momentum_of_the_segments():
-    settings = [f"{KEY}=20", "run.duration_s=0.3", "board.*.initial_deg=2"]
-    run = simulated(load("paper", settings))
-    expected_m = centre_of_pressure(run).cop_m
-    assert np.abs(cop_m(run) - expected_m).max() < 1e-3 * np.abs(expected_m).max()

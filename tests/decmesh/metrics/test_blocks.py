@@ -7,8 +7,9 @@ import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture import chatter
-from decmesh.metrics.posture.foot_margin import cop_m, foot_margin
+from decmesh.metrics.posture.foot_margin import tipping_ticks
 from decmesh.metrics.posture.indices import samples
+from decmesh.metrics.posture.sole_needed import centre_of_pressure
 from decmesh.tabular import columns
 from tests.decmesh.recordings import run
 
@@ -43,13 +44,12 @@ def test_a_range_has_the_samples_and_loads_of_the_whole_run():
         assert samples(part).times_s == pytest.approx(samples(whole).times_s[same])
         sway_rad = RunAnalysis(whole).variables[-1].values_rad
         assert RunAnalysis(part).variables[-1].values_rad == pytest.approx(sway_rad[same])
-        assert cop_m(part)[1:] == pytest.approx(cop_m(whole)[first + 1 : first + 1500])
+        expected_m = centre_of_pressure(whole)[first + 19 : first + 1500]
+        assert centre_of_pressure(part)[19:] == pytest.approx(expected_m)
 
 
 @pytest.mark.slow
 def test_tipping_ticks_of_ranges_add_up():
     whole = run("short-foot")
-    ticks = [
-        foot_margin(whole.rows(rows)).tipping_ticks for rows in columns.blocks(whole.ticks, 50)
-    ]
-    assert sum(ticks) == foot_margin(whole).tipping_ticks > 0
+    ticks = [tipping_ticks(whole.rows(rows)) for rows in columns.blocks(whole.ticks, 50)]
+    assert sum(ticks) == tipping_ticks(whole) > 0

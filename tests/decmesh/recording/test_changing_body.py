@@ -3,11 +3,12 @@
 from functools import cache
 
 import numpy as np
+import pytest
 
 from decmesh.launch.twin import Twin
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.posture.foot_margin import cop_m
 from decmesh.metrics.posture.indices import samples
+from decmesh.metrics.posture.sole_needed import centre_of_pressure
 from decmesh.recording.changing_body import bodies, measure_body
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, trajectory
@@ -63,11 +64,6 @@ def test_body_sway_follows_the_changing_body() -> None:
 
 
 def test_centre_of_pressure_matches_the_force_plate() -> None:
-    """The exceptions are the two ticks whose force, from the previous tick, is that of the old
-    body.
-    """
     run, _, cops_m = run_with_reference()
-    error_m = np.abs(cop_m(run) - cops_m)[20:]
-    changed = [ON - 20, OFF - 20]
-    assert np.delete(error_m, changed).max() < 1e-3
-    assert error_m[changed].min() > 2e-3
+    means_m = np.convolve(cops_m, np.full(20, 0.05), "valid")
+    assert centre_of_pressure(run)[19:] == pytest.approx(means_m, abs=1e-3)

@@ -40,5 +40,6 @@ def toppling_capture_m(run: Trajectory, sampled: Samples, sole: FootSpec) -> flo
     edge_m = sole.ahead_m if capture_m > 0.0 else -sole.behind_m
     if not abs(capture_m) > abs(edge_m) or speed_m_s * np.sign(capture_m) < RESTING_M_S:
         return None
-    cop_m = float(np.mean(centre_of_pressure(run.rows(slice(first, last))).cop_m))
+    pressures_m = centre_of_pressure(run.rows(slice(first, last)))
+    cop_m = float(np.mean(np.nan_to_num(pressures_m, posinf=0.0, neginf=0.0)))
     return capture_m if cop_m * edge_m > PRESSING_SHARE * edge_m * edge_m else None

@@ -5,7 +5,6 @@ from collections.abc import Sequence
 import numpy as np
 from matplotlib.figure import Figure
 
-from decmesh.metrics.posture.foot_margin import cop_m
 from decmesh.plots.decimation import min_max
 from decmesh.plots.drawing import INK, time_limits_s
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
@@ -44,9 +43,9 @@ def foot(runs: Sequence[ReportedRun], pictures: Pictures) -> list[Block]:
             draw_foot,
             title="Centre of pressure",
             reading=(
-                "Position of the centre of pressure forward of the ankle; the shaded band is the "
-                "sole. Red marks show ticks at an edge, where the foot starts to tip and the "
-                "ankle torque saturates."
+                "Position of the centre of pressure forward of the ankle, averaged over 20 ms; the "
+                "shaded band is the sole. Red marks show where it reaches an edge, or the foot "
+                "carries almost no weight."
             ),
             wide=True,
         ),
@@ -64,8 +63,8 @@ def foot(runs: Sequence[ReportedRun], pictures: Pictures) -> list[Block]:
         *run_table(
             runs,
             "Tipping margin",
-            "Minimum distance from the centre of pressure to an edge of the sole (0 if the foot "
-            "tipped), and the number of ticks in which the ankle torque demand exceeded the "
+            "Minimum distance from the centre of pressure to an edge of the sole (negative beyond "
+            "it), and the number of ticks in which the ankle torque demand exceeded the "
             "tipping limit or a free foot was not flat.",
             ["", "minimum margin (mm)", "ticks tipping"],
             rows,
@@ -82,20 +81,16 @@ def draw_foot(run: ReportedRun) -> Figure:
     figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH, layout="constrained")
     axes = figure.subplots()
     axes.axhspan(behind_mm, ahead_mm, color=SOLE, linewidth=0, label="sole")
-    pressure_m = cop_m(trajectory)
-    rows, pressure_mm = min_max(trajectory.ticks, lambda block: 1e3 * pressure_m[block, None])
-    times_s = (trajectory.start_tick + rows) * trajectory.tick_s
-    axes.plot(
-        times_s,
-        np.clip(pressure_mm, behind_mm, ahead_mm),
-        color=INK,
-        linewidth=0.7,
-        label="centre of pressure",
+    rows, pressure_mm = min_max(
+        trajectory.ticks,
+        lambda block: np.clip(1e3 * run.analysis.cop_m[block, None], behind_mm, ahead_mm),
     )
+    times_s = (trajectory.start_tick + rows) * trajectory.tick_s
+    axes.plot(times_s, pressure_mm, color=INK, linewidth=0.7, label="centre of pressure")
     tipping = (pressure_mm >= ahead_mm - EDGE_MM) | (pressure_mm <= behind_mm + EDGE_MM)
     axes.plot(
         times_s[tipping],
-        np.clip(pressure_mm[tipping], behind_mm, ahead_mm),
+        pressure_mm[tipping],
         "|",
         color="#c1272d",
         markersize=5,

@@ -3,7 +3,6 @@
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.posture.sole_needed import sole_needed
 from tests.decmesh import recordings
 
 pytest.importorskip("mujoco")
@@ -19,7 +18,7 @@ LIFT = (
 @pytest.mark.slow
 def test_a_flat_free_foot_needs_the_sole_of_a_fixed_one():
     free, fixed = recordings.run("paper", SHORT, FREE), recordings.run("paper", SHORT)
-    assert sole_needed(free) == pytest.approx(sole_needed(fixed), abs=2e-3)
+    assert RunAnalysis(free).sole_needed == pytest.approx(RunAnalysis(fixed).sole_needed, abs=2e-3)
     assert RunAnalysis(free).summary["verdicts"] == []
 
 

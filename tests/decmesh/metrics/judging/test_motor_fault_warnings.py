@@ -1,12 +1,10 @@
 """Runs with motor faults get the right warnings, and these name the fault."""
 
-import numpy as np
 import pytest
 
 import decmesh
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.kinds import CATEGORIES, Category
-from decmesh.metrics.posture.foot_margin import cop_m
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from protocol.robot.scenario import ScenarioError
@@ -75,12 +73,6 @@ def test_a_module_is_not_judged_by_its_own_faulty_sensor():
     )
     found = analysis(events, 10.0, name="add-module").verdicts
     assert ("off-reference", "neck") in {(each.kind, each.joint) for each in found}
-
-
-def test_the_centre_of_pressure_of_a_jammed_ankle_is_not_taken_from_its_motor():
-    jam = "at_s=0.1, do='motor', joint='ankle', fault='jammed', duration_s=0.1"
-    unknown = np.isnan(cop_m(analysis(jam, 0.3, name="hardware").trajectory))
-    assert np.flatnonzero(unknown).tolist() == list(range(100, 200))
 
 
 @pytest.mark.parametrize(

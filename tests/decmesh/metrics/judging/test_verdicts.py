@@ -28,7 +28,7 @@ SHIPPED = {
     "human-delay": {"sole-exceeded"},
     "knee-out": {"failed-elections"},
     "lossy": {"failed-elections"},
-    "one-way": {"sole-exceeded", "failed-elections"},
+    "one-way": {"failed-elections"},
     "short-foot": {"sole-exceeded"},
     "storm": {"failed-elections"},
     "tilt-and-push": {"sole-exceeded"},

@@ -7,7 +7,6 @@ import pytest
 
 from decmesh.launch.twin import Twin
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.posture.foot_margin import cop_m, foot_margin, margin_m
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
 from protocol.wire.frames import Observation, decode
@@ -31,51 +30,36 @@ def run_with_plate(*settings: str) -> tuple[Trajectory, tuple[float, ...]]:
 
 def test_without_a_foot_there_is_no_margin() -> None:
     run, _ = run_with_plate()
-    assert margin_m(run) is None
-    assert foot_margin(run) is None
     assert RunAnalysis(run).summary["foot"] is None
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("stiffness", [0.0, 200.0])
 def test_centre_of_pressure_matches_the_force_plate(stiffness: float) -> None:
-    """The margin uses the previous tick's force, which causes an error below a millimetre."""
     run, plate_m = run_with_plate(*SOLE, f"board.0.passive.stiffness_nm_rad={stiffness}")
-    error_m = np.abs(cop_m(run) - np.array(plate_m))[20:]
+    error_m = np.abs(RunAnalysis(run).cop_m[19:] - np.convolve(plate_m, np.full(20, 0.05), "valid"))
     assert error_m.max() < 1e-3
     assert np.abs(np.array(plate_m)).max() > 5e-3
 
 
 def test_the_margin_is_to_the_nearest_edge() -> None:
-    run, _ = run_with_plate(*SOLE)
-    margins = margin_m(run)
-    assert margins is not None
-    cop = cop_m(run)
-    assert (margins == np.minimum(0.2 - cop, 0.06 + cop)).all()
-    margin = foot_margin(run)
-    assert margin is not None
-    assert margin.margin_min_m == margins.min() > 0.0
-    assert margin.tipping_ticks == 0
+    analysis = RunAnalysis(run_with_plate(*SOLE)[0])
+    least_m = np.minimum(0.2 - analysis.cop_m, 0.06 + analysis.cop_m).min()
+    assert analysis.foot == (least_m, 0)
+    assert least_m > 0.0
 
 
-def test_tipping_push_gives_tipping_ticks_and_zero_margin() -> None:
-    run, _ = run_with_plate(*SOLE, PUSH)
-    margins = margin_m(run)
-    assert margins is not None
-    margin = foot_margin(run)
-    assert margin is not None
-    assert margin.margin_min_m == pytest.approx(0.0, abs=1e-9)
-    assert margin.tipping_ticks == (margins < 1e-9).sum() > 0
-    assert RunAnalysis(run).summary["foot"] == margin._asdict()
+def test_tipping_push_gives_tipping_ticks_and_a_negative_margin() -> None:
+    summary = RunAnalysis(run_with_plate(*SOLE, PUSH)[0]).summary
+    assert summary["foot"] is not None
+    assert summary["foot"]["margin_min_m"] == 0.06 - summary["sole_needed"]["behind_m"] < 0.0
+    assert summary["foot"]["tipping_ticks"] > 0
 
 
-def test_margin_is_unknown_while_the_ankle_is_braked() -> None:
+def test_a_braked_ankle_has_a_centre_of_pressure() -> None:
     settings = ("event=[{at_s=0.2, do='unplug', joint='ankle'}]", "unattended.how=braked")
-    run, _ = run_with_plate(*SOLE, *settings)
-    margins = margin_m(run)
-    assert margins is not None
-    assert np.isfinite(margins[:200]).all()
-    assert np.isnan(margins[200:]).all()
+    run, plate_m = run_with_plate(*SOLE, *settings)
+    assert RunAnalysis(run).cop_m[260:] == pytest.approx(plate_m[250:-10], abs=2e-3)
 
 
 def test_ankle_observation_contains_the_centre_of_pressure() -> None:

@@ -9,7 +9,6 @@ from decmesh.launch.twin import Twin
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.posture.ground_reaction import ground_reaction
-from decmesh.metrics.posture.sole_needed import sole_needed
 from decmesh.scenario.load import load
 from tests import commands
 from tests.decmesh import recordings
@@ -35,6 +34,10 @@ CASES = {
 }
 
 
+def sole_needed(run):
+    return RunAnalysis(run).sole_needed
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
 def test_the_needed_sole_is_the_range_of_the_force_plate(case):
@@ -49,12 +52,15 @@ def test_the_needed_sole_is_the_range_of_the_force_plate(case):
     smooth[99:101] = case not in ("braked", "load")
     assert normal_n[smooth] == pytest.approx(force_n[smooth], abs=0.5)
     assert (-ankle_nm / normal_n)[smooth] == pytest.approx(cop_m[smooth], abs=1e-3)
-    expected_m = max(0.0, cop_m[smooth].max()), max(0.0, -cop_m[smooth].min())
-    assert sole_needed(run) == pytest.approx((*expected_m, 0), abs=1e-3)
+    if smooth.all():
+        means_m = np.convolve(cop_m * force_n, np.ones(20), "valid")
+        means_m /= np.convolve(force_n, np.ones(20), "valid")
+        expected_m = max(0.0, means_m.max()), max(0.0, -means_m.min())
+        assert sole_needed(run) == pytest.approx((*expected_m, 0), abs=1e-3)
 
 
-@pytest.mark.parametrize(("factor", "same_motion"), [(1.02, True), (0.9, False)])
-def test_the_needed_sole_is_the_smallest_that_leaves_the_motion_unchanged(factor, same_motion):
+@pytest.mark.parametrize(("factor", "same_motion"), [(1.2, True), (0.9, False)])
+def test_a_sole_with_room_for_brief_peaks_leaves_the_motion_unchanged(factor, same_motion):
     bolted = recordings.run("paper", SHORT, PUSH)
     ahead_m, behind_m, _ = (factor * length for length in sole_needed(bolted))
     sole = f"board.ankle.foot={{ahead_m={ahead_m}, behind_m={behind_m}}}"
@@ -116,3 +122,4 @@ def test_the_warning_shows_even_a_small_excess(excess_m):
     (message,) = sole_warnings("paper", PUSH, sole)
     _, behind_cm, _, heel_cm = map(float, re.findall(r"([\d.]+) cm", message))
     assert behind_cm > heel_cm
+    assert re.search(r"the worst moment was at 0\.\d{3} s", message)

@@ -3,7 +3,6 @@
 import numpy as np
 import pytest
 
-from decmesh.metrics.posture.foot_margin import foot_margin
 from decmesh.plots.figures import stacked_figure
 from decmesh.report.page import Figure, PageTable
 from decmesh.report.pictures import Pictures
@@ -32,12 +31,14 @@ def test_the_pressure_is_drawn_within_the_sole(tipping: ReportedRun) -> None:
 
 def test_margin_matches_the_summary(tipping: ReportedRun) -> None:
     figure, table = foot([tipping], Pictures(several=False))
-    margin = foot_margin(tipping.recording.trajectory)
+    margin = tipping.analysis.foot
     assert isinstance(figure, Figure)
     assert isinstance(table, PageTable)
     assert margin is not None
     assert margin.tipping_ticks > 0
-    assert table.rows == [["sole", "0.0", str(margin.tipping_ticks)]]
+    assert margin.margin_min_m is not None
+    assert margin.margin_min_m < 0.0
+    assert table.rows == [["sole", f"{1e3 * margin.margin_min_m:.1f}", str(margin.tipping_ticks)]]
 
 
 def test_run_without_a_foot_is_omitted(tipping: ReportedRun) -> None:
