@@ -84,7 +84,7 @@ def test_settling_in_the_band_is_the_last_sample_outside_two_percent() -> None:
     result = indices_of(times_s, np.exp(-times_s))
     assert result.settling_band_s == 3.91  # ln 50 = 3.912
     assert result.rise_s is None
-    assert result.overshoot_deg is None
+    assert result.overshoot_deg == 0.0
 
 
 def test_paper_settling_time_follows_the_last_sample_outside_the_final_band() -> None:
@@ -358,3 +358,8 @@ def test_no_election_statistics_without_elections() -> None:
     assert (
         RunAnalysis(run("paper", "run.duration_s=0.1", "election.enabled=false")).elections is None
     )
+
+
+@pytest.mark.parametrize("errors", [[1.0, 0.5, 0.2], [1.0, 0.05, 0.5]], ids=["short", "returns"])
+def test_a_variable_that_does_not_end_near_its_reference_has_no_overshoot(errors) -> None:
+    assert indices_of(np.arange(3) / 100, np.array(errors)).overshoot_deg is None
