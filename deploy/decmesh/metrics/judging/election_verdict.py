@@ -31,6 +31,7 @@ from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.lost_leader import lost_leader
 from decmesh.metrics.network.election_recovery import OpenSeries, Problem
 from decmesh.metrics.network.election_suspects import DELAYS, LOSSES
+from decmesh.metrics.network.poor_links import MORE_ROUNDS, only_conditions
 from decmesh.metrics.network.timer_offsets import drift_text
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import continuation
@@ -39,9 +40,11 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.lengthening import can_last
 from decmesh.scenario.messages.clock_notes import free_timer_remedy
 from decmesh.tabular.columns import Flags
+from decmesh.tabular.confidence import is_most
 from module_agent.assembly import CustomParts
 from plant_server.session.record import COMPLETE
 from protocol.robot.events import PERFECT, LinkChange, LinkCommand, LinkRepair
+from protocol.robot.host_paths import with_code_paths
 from protocol.robot.scenario import Scenario, ScenarioEvent
 
 KIND = VerdictKind.FAILED_ELECTIONS.value
@@ -59,7 +62,7 @@ def open_series(metrics: RunMetrics) -> Iterator[OpenSeries]:
 
 def is_faulty(leg: RunMetrics) -> bool:
     """Return whether the elections of a leg or a planar robot fail its run (rule 1)."""
-    if leg.election_failures and leg.election_failures.links_fail_most:
+    if _links_fail_most(leg):
         return True
     if leg.has_unprovoked_election_failures:
         return not leg.elects_without_faults
@@ -141,6 +144,26 @@ def hidden_failures(longer: RunMetrics, custom: CustomParts | None) -> list[RunV
     ):
         return []
     return _failures_of_repeat(fault_free, custom, "without faults")
+
+
+def hidden_poor_links(own: RunMetrics, located: Scenario, custom: CustomParts) -> list[RunVerdict]:
+    """Return the warning about `poor_links` whose failed elections the run's events have hidden."""
+    if not located.link_faults or not any(
+        is_most(leg.failed_elections, leg.election_count) and not _links_fail_most(leg)
+        for _, leg in _named_legs(own)
+    ):
+        return []
+    repeat = simulated_again(with_code_paths(only_conditions(own.trajectory), located), custom)
+    for name, leg in _named_legs(RunMetrics(repeat)):
+        if _links_fail_most(leg):
+            count = f"{leg.failed_elections:,} of {leg.election_count:,}"
+            text = f"{name}{count} elections failed in a repeat without events"
+            return [RunVerdict(KIND, text, advice=MORE_ROUNDS)]
+    return []
+
+
+def _links_fail_most(leg: RunMetrics) -> bool:
+    return bool(leg.election_failures and leg.election_failures.links_fail_most)
 
 
 def is_never_whole(metrics: RunMetrics) -> bool:

@@ -5,8 +5,8 @@ an event of the first epoch that never ends. Other events and dead links do not,
 that they or other faults touch are left out. So are those before a heal. The rest must outnumber
 the correct elections at 95 % confidence: 5 of 5, 15 of 20, or 59 of 100.
 
-Nothing is left out if the conditions alone are predicted to fail most elections, even at their
-mildest. A further fault would otherwise let a failing network pass.
+A further fault must not let a failing network pass. So if most elections fail and the rest does not
+decide, the follow-up applies the rule to a repeat with `only_conditions`.
 
 The trials of `stress` and of claims ask whether the robot stands, and do not apply this rule.
 """
@@ -25,13 +25,12 @@ from decmesh.metrics.network.touched_elections import Reach, attribute_touched
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
-from decmesh.stability.rounds import must_fail
 from decmesh.tabular.columns import Flags
 from decmesh.tabular.confidence import is_most
 from protocol.robot.events import PERFECT, LinkCommand
 from protocol.robot.link_conditions import late_ticks_max, loss_rate
-from protocol.robot.scenario import Scenario
-lazy from decmesh.stability.agreement import most_would_fail
+from protocol.robot.link_stack import LinkSchedule, LinkStack, TraceStep
+from protocol.robot.scenario import Scenario, ScenarioEvent
 
 MORE_ROUNDS = "decmesh check shows whether any election.rounds suit these links"
 
@@ -48,11 +47,7 @@ def links_fail_most(
     correct = len(epochs.number) - len(failed.rows)
     if not (is_most(len(failed.rows), len(epochs.number)) and (suspects.losses or suspects.delays)):
         return False
-    election = scenario.election
-    is_predicted = not (scenario.has_custom_election or election.has_own_timers or election.air)
-    if suspects.delays and is_predicted and must_fail(scenario):
-        return True
-    events, after_ticks = [*_link_events(run)], election.period_ticks
+    events, after_ticks = [*_link_events(run)], scenario.election.period_ticks
     if scenario.has_custom_election:  # It gets time to recover.
         events, after_ticks = [*events, Suspect(START)], reaction_ticks(run)
     failed.attribute(prolonged(events, after_ticks))
@@ -60,20 +55,27 @@ def links_fail_most(
     attribute_touched(failed, suspects._replace(losses=[], delays=[]), reach, paused)
     failed.attribute_to_misses(times)
     rest = int((failed.unexplained & ~epochs.stale[failed.rows]).sum())
-    return is_most(rest, correct + rest) or (is_predicted and most_would_fail(_mildest(run)))
+    return is_most(rest, correct + rest)
 
 
-def _mildest(run: Trajectory) -> Scenario:
-    """Return the scenario without events and with the best value of each initial link parameter."""
+def only_conditions(run: Trajectory) -> Scenario:
+    """Return the scenario without events, but with its traces or its mildest initial links."""
+    scenario = replace(run.scenario, leader_events=())
     links, mildest = fault_history(run).links, []
-    for each in run.scenario.link_faults:
+    if links.traces.steps and (schedule := scenario.rig.link_schedule):
+        steps = tuple(each for each in schedule.events if isinstance(each[1], TraceStep))
+        commands = LinkStack(scenario.adjacency, schedule.initial).expand(steps)
+        rig = replace(scenario.rig, link_schedule=LinkSchedule(schedule.initial, steps))
+        return replace(scenario, events=tuple(ScenarioEvent(*each) for each in commands), rig=rig)
+    for each in scenario.link_faults:
         states = {link for _, _, link in links.states((each.sender, each.receiver))}
         states.add(PERFECT._replace(**each.changes))
         best = {key: min(getattr(link, key) for link in states) for key in each.changes}
         if "burst_end" in best:
             best["burst_end"] = max(link.burst_end for link in states)
         mildest.append(replace(each, changes=best))
-    return replace(run.scenario, events=(), link_faults=tuple(mildest))
+    rig = replace(scenario.rig, link_schedule=None)
+    return replace(scenario, events=(), link_faults=tuple(mildest), rig=rig)
 
 
 def _link_events(run: Trajectory) -> Iterator[Suspect]:
