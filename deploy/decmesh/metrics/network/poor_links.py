@@ -81,7 +81,8 @@ def only_conditions(run: Trajectory) -> Scenario:
 def _link_events(run: Trajectory) -> Iterator[Suspect]:
     """Yield the link faults that begin with an event, are healed or lose every frame."""
     for dead in faulty_links(run, dead_or_perfect, with_traces=False):
-        yield Suspect(dead.fault, pairs=dead.pairs)
+        if len(dead.pairs) < sum(map(len, run.scenario.adjacency)):  # Else no link works at all.
+            yield Suspect(dead.fault, pairs=dead.pairs)
     links = fault_history(run).links
     healed = {fault: heal.tick for heal in links.heals for fault in heal.faults}
     later = (event.command for event in run.scenario.events if event.tick >= run.end_tick)
