@@ -59,7 +59,8 @@ def test_a_runaway_accelerates_and_leaves_its_repeat(own_rad, repeated_rad, is_d
     def swaying(mean_rad):
         angles_rad = np.tile(0.1 * np.sin(np.pi * TIMES_S) + mean_rad, (3, 1)).T
         scenario = calm_run().scenario
-        return SimpleNamespace(angles_rad=angles_rad, scenario=scenario, ending=COMPLETE, lost=())
+        motion = {"angles_rad": angles_rad, "torques_nm": -100 * angles_rad, "tick_s": 0.05}
+        return SimpleNamespace(**motion, scenario=scenario, ending=COMPLETE, lost=())
 
     monkeypatch.setattr(driven_motion, "simulated_again", lambda *_: swaying(repeated_rad))
     run, states = swaying(own_rad), np.arange(len(TIMES_S))
