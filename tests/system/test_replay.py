@@ -51,13 +51,14 @@ def settings(name: str) -> list[str]:
 
 @pytest.mark.parametrize("name", [pytest.param("storm", marks=pytest.mark.core), "two-arms"])
 def test_s20_processes_and_twin_have_the_same_logical_hash(tmp_path: Path, name: str) -> None:
-    """The faults of these short runs are so close together that the foot would tip."""
+    """Both runs end amid their faults. Only those of `two-arms` exceed the sole before that."""
+    code = {"storm": ExitCode.INCONCLUSIVE, "two-arms": ExitCode.VIOLATED}[name]
     digests = set()
     for mode in ([], ["--twin"]):
         folder = str(tmp_path / f"run{len(mode)}")
         options = *settings(name), *mode, "--no-follow-up", "--out", folder, "--json"
         result = decmesh("run", name, *options)
-        assert result.returncode == ExitCode.VIOLATED, result.stderr
+        assert result.returncode == code, result.stderr
         digests.add(json.loads(result.stdout)["logical_sha256"])
         check(read_spool_of(Path(folder)))
         replay = decmesh("replay", folder)
