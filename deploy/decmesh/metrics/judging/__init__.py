@@ -10,12 +10,13 @@ and a gate from `gates` selects those that count. Ten questions need another sim
     Does custom code drive the sway?                Two perturbed repeats       driven_motion
     Do the settings of a built-in election work?    Without faults              election_repeat
     Does a fault hide a custom election's failure?  Without faults, or healed   election_verdict
-    Does an event hide poor links?                  Without events              election_verdict
+    Does an event hide poor links?                  Without events              links_repeat
     Is a realtime failure due to the host?          In lockstep                 lockstep_repeat
     Does custom code repeat the run?                The run again               repeatability
     Would brakes prevent the fall? Only a hint.     With brakes                 limp_fall
 
 The first seven are parts of the follow-up, which `RunAnalysis.follow_up_plan` decides on.
+Built-in boards get the seventh without a follow-up too.
 `durations` has its lengths; slow robots may pass early. `custom_repeat` isolates custom code.
 A `joint_bench_comparison` gets neither the follow-up nor the repeat of custom code.
 

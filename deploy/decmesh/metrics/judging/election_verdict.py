@@ -31,7 +31,6 @@ from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.lost_leader import lost_leader
 from decmesh.metrics.network.election_recovery import OpenSeries, Problem
 from decmesh.metrics.network.election_suspects import DELAYS, LOSSES
-from decmesh.metrics.network.poor_links import MORE_ROUNDS, only_conditions
 from decmesh.metrics.network.timer_offsets import drift_text
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import continuation
@@ -40,11 +39,9 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.lengthening import can_last
 from decmesh.scenario.messages.clock_notes import free_timer_remedy
 from decmesh.tabular.columns import Flags
-from decmesh.tabular.confidence import is_most
 from module_agent.assembly import CustomParts
 from plant_server.session.record import COMPLETE
 from protocol.robot.events import PERFECT, LinkChange, LinkCommand, LinkRepair
-from protocol.robot.host_paths import with_code_paths
 from protocol.robot.scenario import Scenario, ScenarioEvent
 
 KIND = VerdictKind.FAILED_ELECTIONS.value
@@ -55,19 +52,24 @@ UNIMPAIRED = LinkChange((), {name: getattr(PERFECT, name) for name in (*LOSSES, 
 
 def open_series(metrics: RunMetrics) -> Iterator[OpenSeries]:
     """Yield the failed custom elections with which a run ends, for each leg that has some."""
-    for _, leg in _named_legs(metrics):
+    for _, leg in named_legs(metrics):
         if leg.election_failures and leg.election_failures.open_series:
             yield leg.election_failures.open_series
 
 
 def is_faulty(leg: RunMetrics) -> bool:
     """Return whether the elections of a leg or a planar robot fail its run (rule 1)."""
-    if _links_fail_most(leg):
+    if links_fail_most(leg):
         return True
     if leg.has_unprovoked_election_failures:
         return not leg.elects_without_faults
     stands = any(_stands(leg, series) for series in open_series(leg))
     return (stands or certain_loss(leg) is not None) and leg.next_leader_tick is None
+
+
+def links_fail_most(leg: RunMetrics) -> bool:
+    """Return whether the run's own elections show `poor_links`."""
+    return bool(leg.election_failures and leg.election_failures.links_fail_most)
 
 
 def certain_loss(leg: RunMetrics) -> Problem | None:
@@ -78,7 +80,7 @@ def certain_loss(leg: RunMetrics) -> Problem | None:
 
 def drift_reason(metrics: RunMetrics) -> Reason | None:
     """Return the certain failure of drifting timers, which can lie beyond any follow-up."""
-    has_failed = any(is_faulty(leg) for _, leg in _named_legs(metrics))
+    has_failed = any(is_faulty(leg) for _, leg in named_legs(metrics))
     if has_failed or (text := drift_text(metrics.trajectory.scenario)) is None:
         return None
     return Reason(
@@ -90,7 +92,7 @@ def unexcused_elections(metrics: RunMetrics) -> list[RunVerdict]:
     """Return the warning about custom elections that fail a run, however it would go on."""
     return [
         _warning(name, leg.election_failures.problem)
-        for name, leg in _named_legs(metrics)
+        for name, leg in named_legs(metrics)
         if leg.election_failures and leg.election_failures.problem
     ][:1]
 
@@ -106,7 +108,7 @@ def unrecovered_elections(longer: RunMetrics, custom: CustomParts | None) -> lis
     ticks = lasting_end(run.scenario, run.end_tick)
     can_repeat = custom is not None and run.ending == COMPLETE and can_last(run.scenario, ticks)
     needs_repeat = has_lost_leader = False
-    for name, leg in _named_legs(longer):
+    for name, leg in named_legs(longer):
         failures = leg.election_failures
         may_repeat = can_repeat and failures is not None and failures.is_impaired
         for series in open_series(leg):
@@ -140,30 +142,10 @@ def hidden_failures(longer: RunMetrics, custom: CustomParts | None) -> list[RunV
         return []
     fault_free, ticks = without_faults(scenario), lasting_end(scenario, 0)
     if fault_free.digest == scenario.digest or not any(
-        leg.election_failures and _last_failures(leg, ticks).any() for _, leg in _named_legs(longer)
+        leg.election_failures and _last_failures(leg, ticks).any() for _, leg in named_legs(longer)
     ):
         return []
     return _failures_of_repeat(fault_free, custom, "without faults")
-
-
-def hidden_poor_links(own: RunMetrics, located: Scenario, custom: CustomParts) -> list[RunVerdict]:
-    """Return the warning about `poor_links` whose failed elections the run's events have hidden."""
-    if not located.link_faults or not any(
-        is_most(leg.failed_elections, leg.election_count) and not _links_fail_most(leg)
-        for _, leg in _named_legs(own)
-    ):
-        return []
-    repeat = simulated_again(with_code_paths(only_conditions(own.trajectory), located), custom)
-    for name, leg in _named_legs(RunMetrics(repeat)):
-        if _links_fail_most(leg):
-            count = f"{leg.failed_elections:,} of {leg.election_count:,}"
-            text = f"{name}{count} elections failed in a repeat without events"
-            return [RunVerdict(KIND, text, advice=MORE_ROUNDS)]
-    return []
-
-
-def _links_fail_most(leg: RunMetrics) -> bool:
-    return bool(leg.election_failures and leg.election_failures.links_fail_most)
 
 
 def is_never_whole(metrics: RunMetrics) -> bool:
@@ -222,6 +204,6 @@ def _with_last_link_command(run: Trajectory, command: LinkCommand, ticks: int) -
     return replace(scenario, events=(*before, ScenarioEvent(run.end_tick, command), *after))
 
 
-def _named_legs(metrics: RunMetrics) -> list[tuple[str, RunMetrics]]:
+def named_legs(metrics: RunMetrics) -> list[tuple[str, RunMetrics]]:
     """Return the parts that elect, each with the prefix of its messages."""
     return [(f"{side} leg: ", leg) for side, leg in metrics.legs.items()] or [("", metrics)]

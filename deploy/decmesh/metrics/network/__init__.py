@@ -10,5 +10,6 @@ The path from the frames to the verdict on failed elections:
       fault_attribution        The record of each election's faults, and its wording.
       custom_election_causes   The same decision for custom code.
       poor_links               Lasting loss and delay cannot excuse most elections.
+      lasting_links            The link conditions that remain without the events.
     judging/election_verdict   Decides whether the failures fail the run.
 """

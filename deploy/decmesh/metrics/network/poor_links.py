@@ -1,19 +1,17 @@
 """The conditions of a scenario's links excuse some failed elections, but not most.
 
 The loss, delay and traces that links have from start to end describe the robot's network. So does
-an event of the first epoch that never ends. Other events and dead links do not, so the failures
-that they or other faults touch are left out. So are those before a heal. The rest must outnumber
-the correct elections at 95 % confidence: 5 of 5, 15 of 20, or 59 of 100.
+an event of the first epoch that never ends. Other events do not, nor does a dead link while another
+works. The failures that these or other faults touch are left out, as are those before a heal. The
+rest must outnumber the correct elections at 95 % confidence: 5 of 5, 15 of 20, or 59 of 100.
 
-A further fault must not let a failing network pass. So if most elections fail and the rest does not
-decide, the follow-up applies the rule to a repeat with `only_conditions`.
+A further fault must not let a failing network pass, so `judging/links_repeat` also applies the rule
+to a repeat without events.
 
 The trials of `stress` and of claims ask whether the robot stands, and do not apply this rule.
 """
 
 from collections.abc import Iterator
-
-from msgspec.structs import replace
 
 from decmesh.metrics.injected.faults import Fault, dead_or_perfect, faulty_links
 from decmesh.metrics.injected.history import fault_history
@@ -21,6 +19,7 @@ from decmesh.metrics.injected.intervals import NEVER
 from decmesh.metrics.network.election_recovery import START, reaction_ticks
 from decmesh.metrics.network.election_suspects import Suspect, Suspects, prolonged
 from decmesh.metrics.network.fault_attribution import FailedElections
+from decmesh.metrics.network.lasting_links import lasting_links
 from decmesh.metrics.network.touched_elections import Reach, attribute_touched
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.realtime_times import RealtimeTimes
@@ -28,9 +27,7 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Flags
 from decmesh.tabular.confidence import is_most
 from protocol.robot.events import PERFECT, LinkCommand
-from protocol.robot.link_conditions import late_ticks_max, loss_rate
-from protocol.robot.link_stack import LinkSchedule, LinkStack, TraceStep
-from protocol.robot.scenario import Scenario, ScenarioEvent
+from protocol.robot.link_conditions import is_down, late_ticks_max, loss_rate
 
 MORE_ROUNDS = "decmesh check shows whether any election.rounds suit these links"
 
@@ -58,30 +55,10 @@ def links_fail_most(
     return is_most(rest, correct + rest)
 
 
-def only_conditions(run: Trajectory) -> Scenario:
-    """Return the scenario without events, but with its traces or its mildest initial links."""
-    scenario = replace(run.scenario, leader_events=())
-    links, mildest = fault_history(run).links, []
-    if links.traces.steps and (schedule := scenario.rig.link_schedule):
-        steps = tuple(each for each in schedule.events if isinstance(each[1], TraceStep))
-        commands = LinkStack(scenario.adjacency, schedule.initial).expand(steps)
-        rig = replace(scenario.rig, link_schedule=LinkSchedule(schedule.initial, steps))
-        return replace(scenario, events=tuple(ScenarioEvent(*each) for each in commands), rig=rig)
-    for each in scenario.link_faults:
-        states = {link for _, _, link in links.states((each.sender, each.receiver))}
-        states.add(PERFECT._replace(**each.changes))
-        best = {key: min(getattr(link, key) for link in states) for key in each.changes}
-        if "burst_end" in best:
-            best["burst_end"] = max(link.burst_end for link in states)
-        mildest.append(replace(each, changes=best))
-    rig = replace(scenario.rig, link_schedule=None)
-    return replace(scenario, events=(), link_faults=tuple(mildest), rig=rig)
-
-
 def _link_events(run: Trajectory) -> Iterator[Suspect]:
     """Yield the link faults that begin with an event, are healed or lose every frame."""
-    for dead in faulty_links(run, dead_or_perfect, with_traces=False):
-        if len(dead.pairs) < sum(map(len, run.scenario.adjacency)):  # Else no link works at all.
+    if not all(map(is_down, lasting_links(run).values())):
+        for dead in faulty_links(run, dead_or_perfect, with_traces=False):
             yield Suspect(dead.fault, pairs=dead.pairs)
     links = fault_history(run).links
     healed = {fault: heal.tick for heal in links.heals for fault in heal.faults}

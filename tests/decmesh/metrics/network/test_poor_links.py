@@ -11,9 +11,7 @@ SLOW = {"link.delay_ms": 2}
 
 
 def status(settings, name="paper"):
-    """Several leaders may tip the robot in its follow-up, which is not the subject here."""
-    calm = {"board.ankle.initial_deg": 0.5, "board.knee.initial_deg": 0, "board.hip.initial_deg": 1}
-    result = decmesh.run(name, set={"run.duration_s": 3} | calm | settings)
+    result = decmesh.run(name, set={"run.duration_s": 3} | settings, follow_up=False)
     assert 2 * result.measures["failed_elections"] > len(result.epochs.number)
     return result.status
 
