@@ -13,8 +13,7 @@ from unittest.mock import patch
 
 from decmesh.studies.interpretations import run
 from decmesh.studies.interpretations.catalogue import EQUATION
-from decmesh.studies.interpretations.score import FIGURE_KEYS
-from decmesh.text.table_ii import PAPER, PublishedIndex
+from decmesh.text.table_ii import FITTED_KEYS, PAPER, PublishedIndex
 
 SEED = 1
 FACTOR = 1.5
@@ -28,7 +27,7 @@ CHANGES: dict[str, Callable[[PublishedIndex], PublishedIndex]] = {
 def wrong_rows(table: str) -> dict[tuple[str, str], PublishedIndex]:
     """Return the overshoots and rise times of a wrong table, with the keys of `PAPER`."""
     change = CHANGES[table]
-    return {(name, key): change(row) for (name, key), row in PAPER.items() if key in FIGURE_KEYS}
+    return {(name, key): change(row) for (name, key), row in PAPER.items() if key in FITTED_KEYS}
 
 
 def main() -> None:

@@ -94,6 +94,13 @@ PATH_ROWS = (
 DIFFERS_FROM_PAPER = (
     "This run differs from the paper's experiment, so published values are not shown."
 )
+FITTED_KEYS = (OVERSHOOT, "rise_s")
+"""The indices to which the omitted parameters were fitted. A settling time is the last sample,
+whatever the motion."""
+FITTED = (
+    "The start pose, T_e, gravity weight and K_i were fitted to these overshoots and rise times,"
+    " because the paper omits them. A match does not validate the model."
+)
 
 
 class ColumnRun(NamedTuple):
@@ -101,6 +108,15 @@ class ColumnRun(NamedTuple):
 
     column: int
     summary: Summary
+
+
+class Comparison(NamedTuple):
+    """Whether a run matches one published value."""
+
+    name: str
+    row: IndexRow
+    column: int
+    is_met: bool
 
 
 class Footnote(NamedTuple):
@@ -139,7 +155,8 @@ def notes_on(runs: Sequence[ColumnRun]) -> list[Footnote]:
     footnotes = [Footnote(MISSING, "Reference not reached, or not settled at the end.")]
     if any(run.summary["papers"] for run in runs):
         footnotes.append(Footnote(MET, "Within 10 % or 0.05 s of the paper."))
-    if _any_not_met(runs):
+        footnotes.append(Footnote("Fit", FITTED))
+    if not all(each.is_met for each in _comparisons(runs)):
         hint = f'see "{NOTES_PAGE}" in the manual'
         footnotes.append(Footnote(NOT_MET, f"Differs from the paper; {hint}."))
     changed = [
@@ -162,14 +179,29 @@ def path_line(original: dict[str, float | None], distributed: dict[str, float | 
     return f"CoM path: elections {'; they '.join(clauses)}."
 
 
+def match_lines(runs: Sequence[ColumnRun]) -> Iterator[str]:
+    """Count the matches among the fitted indices, and name the published values that differ."""
+    comparisons = [*_comparisons(runs)]
+    fitted = [each.is_met for each in comparisons if each.row.key in FITTED_KEYS]
+    yield f"Matches: {sum(fitted)} of {len(fitted)} overshoots and rise times."
+    missed: dict[str, list[str]] = {}
+    for name, row, column, is_met in comparisons:
+        if not is_met:
+            label = f"{name} {row.label}" if name else "energy"
+            missed.setdefault(label, []).append(_TITLES[column].lower())
+    if missed:
+        listed = (f"{label} ({' and '.join(columns)})" for label, columns in missed.items())
+        yield f"Not reproduced: {', '.join(listed)}."
+
+
 def report(original: Summary | None, distributed: Summary | None) -> Group:
-    """Render the table, its footnotes and the comparison of the CoM paths."""
+    """Render the table, its footnotes, the comparison of the CoM paths and the count of matches."""
     runs = _runs(original, distributed)
     footnotes = _listed([*_variables(runs), *notes_on(runs)])
     parts = Group(performance_table(original, distributed), footnotes)
     if original and distributed and original["papers"] and distributed["papers"]:
         line = path_line(original["com_path"], distributed["com_path"])
-        parts.renderables.extend([Text(), Text(line)])
+        parts.renderables.extend([Text(), Text(line), *map(Text, match_lines(runs))])
     return parts
 
 
@@ -237,9 +269,9 @@ def _published(name: str, key: str, run: ColumnRun) -> float | None:
     return None if printed is None else printed[run.column]
 
 
-def _any_not_met(runs: Sequence[ColumnRun]) -> bool:
-    return any(
-        not meets(row.key, value_of(name, row.key, run), paper)
+def _comparisons(runs: Sequence[ColumnRun]) -> Iterator[Comparison]:
+    return (
+        Comparison(name, row, run.column, meets(row.key, value_of(name, row.key, run), paper))
         for name, rows in sections(runs)
         for row in rows
         for run in runs

@@ -6,11 +6,13 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.summary import Summary
 from decmesh.text.table_ii import (
     DIFFERS_FROM_PAPER,
+    FITTED,
     NOT_MEANINGFUL,
     NOT_SETTLED,
     NOTES_PAGE,
     PAPER,
     ColumnRun,
+    match_lines,
     meets,
     notes_on,
     performance_table,
@@ -74,7 +76,7 @@ def test_table_has_the_rows_and_columns_of_table_2(original: Summary, distribute
 
 def test_published_values_all_match(original: Summary, distributed: Summary) -> None:
     runs = with_published_values(original, 0), with_published_values(distributed, 1)
-    assert [note.mark for note in notes(*runs)] == ["—", "✓"]
+    assert [note.mark for note in notes(*runs)] == ["—", "✓", "Fit"]
     assert text(*runs).count("✓") == 2 * len(PAPER) + 1
 
 
@@ -190,3 +192,16 @@ def test_a_match_is_within_ten_percent_or_50_ms(
     key: str, value: float | None, paper: float, met: bool
 ) -> None:
     assert meets(key, value, paper) is met
+
+
+def test_the_count_of_matches_follows_the_values_and_names_the_fit(original, distributed) -> None:
+    first, second = with_published_values(original, 0), with_published_values(distributed, 1)
+    runs = [ColumnRun(0, first), ColumnRun(1, second)]
+    assert [*match_lines(runs)] == ["Matches: 12 of 12 overshoots and rise times."]
+    second["indices"]["KNEE"]["rise_s"] = None
+    first["energy_j"]["positive"] = second["energy_j"]["positive"] = 1.0
+    shown = " ".join(text(first, second).split())
+    assert "Matches: 11 of 12" in shown
+    assert "reproduced: KNEE rise time (distributed), energy (original and distributed)." in shown
+    assert FITTED in shown
+    assert "Matches" not in text(original, distributed)

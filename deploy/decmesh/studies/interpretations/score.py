@@ -1,8 +1,8 @@
 """Score a pair of runs against the paper's Table II, CoM path and energies.
 
 An index is met within 10 % or 0.05 s, as in the comparison with Table II. One index is published as
-0: the KNEE overshoot of the distributed controller. It is met below `NO_OVERSHOOT_DEG`, and also by
-a knee that never passes its reference.
+0: the KNEE overshoot of the distributed controller. It is met below `NO_OVERSHOOT_DEG`. An
+undefined index is never met.
 
 The paper gives no numbers for the path, only that elections turn a circle into straight lines. Each
 of the four path measures is therefore met if elections reduce it.
@@ -15,12 +15,9 @@ from math import inf, log10
 from typing import NamedTuple
 
 from decmesh.metrics.summary import Summary
-from decmesh.text.table_ii import PAPER, PATH_ROWS, margin
+from decmesh.text.table_ii import FITTED_KEYS, PAPER, PATH_ROWS, margin
 from plant_server.session.record import COMPLETE
 
-FIGURE_KEYS = ("overshoot_deg", "rise_s")
-"""The compared indices. Settling times are omitted: they are the last sample, whatever the motion.
-"""
 NO_OVERSHOOT_DEG = 0.05
 FIGURES, SHAPE, ENERGIES = 12, 4, 2
 MET_COST_MAX = 0.05
@@ -77,16 +74,16 @@ def score(original: Summary, distributed: Summary) -> Score:
 def _index_distances(runs: tuple[Summary, Summary]) -> Iterator[float]:
     """Yield each index's distance from its published value, in margins. Up to 1 is met."""
     for (name, key), published in PAPER.items():
-        if key not in FIGURE_KEYS:
+        if key not in FITTED_KEYS:
             continue
         for run, value in zip(runs, published, strict=True):
             yield _distance(key, run["indices"][name][key], value)
 
 
 def _distance(key: str, measured: float | None, published: float) -> float:
-    if published == 0.0:
-        return 0.0 if measured is None else measured / NO_OVERSHOOT_DEG
-    return inf if measured is None else abs(measured - published) / margin(key, published)
+    if measured is None or (published and not measured):
+        return inf  # Without a crossing, the value does not show how near the candidate came.
+    return abs(measured - published) / (margin(key, published) or NO_OVERSHOOT_DEG)
 
 
 def _ratio(with_elections: float | None, without: float | None) -> float:

@@ -127,12 +127,17 @@ def _partial_summary(scenario: Scenario, motion: BatchMotion, body: int) -> Summ
     if np.abs(orientations_rad).max() >= FALLEN_RAD:
         return {"ending": FELL}
     path = measure_path(CM_PER_M * com_m(scenario.boards, orientations_rad))
+    by_name = {
+        variable.name: indices(times_s, variable)._asdict()
+        for variable in variables_of(scenario, orientations_rad)
+    }
+    if len(times_s) < FINAL_HORIZON_S * SAMPLES_PER_S:
+        # A variable that is still short may yet arrive. Only the finalists' runs can show that.
+        for values in by_name.values():
+            values["overshoot_deg"] = values["overshoot_deg"] or 0.0
     return {
         "ending": COMPLETE,
-        "indices": {
-            variable.name: indices(times_s, variable)._asdict()
-            for variable in variables_of(scenario, orientations_rad)
-        },
+        "indices": by_name,
         "energy_j": {"positive": float(motion.positive_j[body])},
         "com_path": path._asdict(),
     }

@@ -127,10 +127,10 @@ def test_published_values_meet_all_criteria() -> None:
     assert score(run(0), run(1, forward_cm=1.1, backtrack_cm=None))[:3] == (FIGURES, 2, ENERGIES)
 
 
-def test_zero_overshoot_is_met_if_the_reference_is_never_passed() -> None:
+def test_zero_overshoot_is_not_met_by_a_knee_that_stays_short() -> None:
     """This applies to the published overshoot of 0. A missing rise time is still not met."""
     distributed = run(1)
-    for overshoot, met in ((0.049, 12), (0.051, 11), (None, 12)):
+    for overshoot, met in ((0.049, 12), (0.051, 11), (None, 11), (0.0, 12)):
         distributed["indices"]["KNEE"]["overshoot_deg"] = overshoot
         assert score(run(0), distributed).figures == met
     distributed["indices"]["KNEE"]["rise_s"] = None
