@@ -38,7 +38,7 @@ def longer_results(
         if (requirement := _adjusted(result.requirement, added)) is None:
             continue
         longer, message = result, f"{result.message} in a run of {duration_s:g} s"
-        if result.measure in added:
+        if result.measure in added and result.value is not None:
             longer = judged(requirement, result.value)
             longer.caveat = result.caveat
             message = (

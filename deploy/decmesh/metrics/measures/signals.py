@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.measures.record import Kind, Legs, Measure, Needs
+from decmesh.metrics.measures.record import Kind, Legs, Measure, Needs, Outcome, Undefined
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.signal_columns import Signal
 from decmesh.recording.trajectory import Trajectory
@@ -99,8 +99,10 @@ def _first_non_finite(signal: Signal) -> int | None:
     return None
 
 
-def _value(name: str, run: RunMetrics) -> float | None:
+def _value(name: str, run: RunMetrics) -> Outcome:
     signal_name, _, statistic = name.rpartition(".")
     signal = run.trajectory.signals.get(signal_name)
     found = None if signal is None else signal_statistics(signal)
-    return None if found is None else float(getattr(found, statistic))
+    if found is None:
+        return Undefined(undefined_reason(run.trajectory, name))
+    return float(getattr(found, statistic))

@@ -20,7 +20,8 @@ LISTED_MAX = 2000
 def comparison(runs: Sequence[ReportedRun]) -> Comparison:
     """Build the tables of settings and measures, with one column per run."""
     traits = differences([run.recording for run in runs])
-    measures = measure_rows([run.analysis for run in runs])
+    analyses = [run.analysis for run in runs]
+    measures = measure_rows(analyses)
     folders = [run.folder for run in runs]
     settings = _table(
         "Settings",
@@ -45,7 +46,7 @@ def comparison(runs: Sequence[ReportedRun]) -> Comparison:
     return Comparison(
         settings=settings if traits else None,
         further=replace(further, folded=True) if further.rows else None,
-        measures=replace(results, notes=[*_reasons(runs), *notes_on(measures)]),
+        measures=replace(results, notes=[*_reasons(runs), *notes_on(measures, analyses)]),
         remark=remark(runs, same_settings=not traits),
     )
 

@@ -20,8 +20,9 @@ SHORT = "run.duration_s=0.5"
 
 
 def table(*trajectories):
-    rows = measure_rows([RunAnalysis(trajectory) for trajectory in trajectories])
-    return dict(rows), dict(notes_on(rows))
+    runs = [RunAnalysis(trajectory) for trajectory in trajectories]
+    rows = measure_rows(runs)
+    return dict(rows), dict(notes_on(rows, runs))
 
 
 def test_values_have_their_units_and_equal_the_measures():
@@ -32,6 +33,7 @@ def test_values_have_their_units_and_equal_the_measures():
     assert rows["failed elections"] == ("0 of 5", "-")
     assert rows["latency_max_ms"] == ("2 ms", "undefined")
     assert list(notes) == ["undefined"]
+    assert "leader_max_ms: elections are disabled" in notes["undefined"]
     assert not {"warnings", "bus_load", "failover_ms"} & rows.keys()
 
 
