@@ -30,7 +30,7 @@ SUMMARIES = {
     "hysteresis": "A custom election rule with 2° of hysteresis (hysteresis.py).",
     "knee-out": "The knee board is unplugged from 2 to 4 s, which partitions the network.",
     "lossy": "Every link loses 20 % of its frames, so some elections fail.",
-    "one-way": "Frames from knee to ankle are dropped for 2 s.",
+    "one-way": "Frames from knee to ankle are dropped for 2 s, so two boards lead.",
     "paper": "The paper's experiment: the body rises from a bow, one elected joint at a time.",
     "paper-b": "The paper's experiment, with its omitted parameters fitted to its results.",
     "push": "A standing body is pushed forward for 100 ms at the shank, thigh and trunk in turn.",

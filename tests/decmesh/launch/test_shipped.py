@@ -118,7 +118,7 @@ def stays_connected_while_the_cable_is_cut(result: ScenarioRun) -> None:
     assert result.sides() == []
 
 
-def knee_detects_the_one_way_link(result: ScenarioRun) -> None:
+def has_two_leaders_while_the_link_is_one_way(result: ScenarioRun) -> None:
     """The ankle's echo shows the loss for long enough that the status reports a one-way link."""
     for tick, frame in result.torque_frames(KNEE):
         silent_ticks = frame.links[0].unheard_ticks
@@ -126,6 +126,11 @@ def knee_detects_the_one_way_link(result: ScenarioRun) -> None:
             assert silent_ticks > ONE_WAY_AFTER_TICKS
         elif 0 <= tick < 500 or tick > 2510:
             assert silent_ticks == 0
+    leaders = result.run.enabled.sum(axis=1)
+    assert result.run.enabled[510:2500, ANKLE].all(), "the ankle receives no other candidate"
+    assert (leaders[510:2500] == 2).all()
+    assert (leaders[10:500] == 1).all()
+    assert (leaders[2510:] == 1).all()
 
 
 def stands_for_long_and_under_a_push(result: ScenarioRun) -> None:
@@ -177,7 +182,7 @@ CHECKS: dict[str, Callable[[ScenarioRun], None]] = {
     "knee-out": has_two_sides_while_the_knee_is_out,
     "blackout": has_two_sides_while_the_cable_is_cut,
     "ring": stays_connected_while_the_cable_is_cut,
-    "one-way": knee_detects_the_one_way_link,
+    "one-way": has_two_leaders_while_the_link_is_one_way,
     "human-delay": stands_for_long_and_under_a_push,
     "bad-sensors": every_board_enters_the_safe_state_and_recovers,
     "wireless": elects_one_board_wirelessly,
