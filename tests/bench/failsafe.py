@@ -13,7 +13,7 @@ from matplotlib.figure import Figure
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.fault_log import faults_in_range
-from decmesh.metrics.posture.sole_needed import centre_of_pressure
+from decmesh.metrics.posture.sole_needed import contact_needed
 from decmesh.plots.fault_marks import COLOUR, SHADE
 from decmesh.plots.figures import STYLE, WIDTH_IN
 from decmesh.recording.trajectory import Trajectory, simulated
@@ -29,7 +29,7 @@ def draw_motion(trunk: Axes, foot: Axes, mode: str, run: Trajectory) -> None:
     ending = "stands" if run.ending == "complete" else f"{run.ending} at {run.times_s[-1]:.2f} s"
     trunk_deg = np.degrees(run.orientations_rad[:, -1])
     trunk.plot(run.times_s, trunk_deg, dashes, color=colour, label=f"{mode}: {ending}")
-    foot.plot(run.times_s[:-1], 100.0 * centre_of_pressure(run), dashes, color=colour)
+    foot.plot(run.times_s[:-1], 100.0 * contact_needed(run).cop_m, dashes, color=colour)
     if run.ending != "complete":
         trunk.plot(run.times_s[-1], trunk_deg[-1], "x", color=colour)
 

@@ -9,7 +9,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture import chatter
 from decmesh.metrics.posture.foot_margin import tipping_ticks
 from decmesh.metrics.posture.indices import samples
-from decmesh.metrics.posture.sole_needed import centre_of_pressure
+from decmesh.metrics.posture.sole_needed import contact_needed
 from decmesh.tabular import columns
 from tests.decmesh.recordings import run
 
@@ -44,8 +44,8 @@ def test_a_range_has_the_samples_and_loads_of_the_whole_run():
         assert samples(part).times_s == pytest.approx(samples(whole).times_s[same])
         sway_rad = RunAnalysis(whole).variables[-1].values_rad
         assert RunAnalysis(part).variables[-1].values_rad == pytest.approx(sway_rad[same])
-        expected_m = centre_of_pressure(whole)[first + 19 : first + 1500]
-        assert centre_of_pressure(part)[19:] == pytest.approx(expected_m)
+        expected_m = contact_needed(whole).cop_m[first + 19 : first + 1500]
+        assert contact_needed(part).cop_m[19:] == pytest.approx(expected_m)
 
 
 @pytest.mark.slow

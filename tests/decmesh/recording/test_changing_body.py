@@ -8,7 +8,7 @@ import pytest
 from decmesh.launch.twin import Twin
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture.indices import samples
-from decmesh.metrics.posture.sole_needed import centre_of_pressure
+from decmesh.metrics.posture.sole_needed import contact_needed
 from decmesh.recording.changing_body import bodies, measure_body
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, trajectory
@@ -66,4 +66,4 @@ def test_body_sway_follows_the_changing_body() -> None:
 def test_centre_of_pressure_matches_the_force_plate() -> None:
     run, _, cops_m = run_with_reference()
     means_m = np.convolve(cops_m, np.full(20, 0.05), "valid")
-    assert centre_of_pressure(run)[19:] == pytest.approx(means_m, abs=1e-3)
+    assert contact_needed(run).cop_m[19:] == pytest.approx(means_m, abs=1e-3)

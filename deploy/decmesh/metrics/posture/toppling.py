@@ -11,10 +11,10 @@ from math import sqrt
 import numpy as np
 
 from decmesh.metrics.posture.indices import Samples
-from decmesh.metrics.posture.sole_needed import centre_of_pressure
 from decmesh.recording.changing_body import measure_body
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.columns import Floats
 from plant_server.session.record import COMPLETE
 from protocol.robot.hardware import GRAVITY_M_S2, FootSpec
 
@@ -25,7 +25,9 @@ PRESSING_SHARE = 0.5
 """The share of the way to the edge from which the centre of pressure counts as pressing on it."""
 
 
-def toppling_capture_m(run: Trajectory, sampled: Samples, sole: FootSpec) -> float | None:
+def toppling_capture_m(
+    run: Trajectory, sampled: Samples, sole: FootSpec, cop_m: Floats
+) -> float | None:
     """Return the final capture point, forward of the ankle, if the body is toppling."""
     if run.ending != COMPLETE or len(sampled.states) <= WINDOW_SAMPLES:
         return None
@@ -40,6 +42,5 @@ def toppling_capture_m(run: Trajectory, sampled: Samples, sole: FootSpec) -> flo
     edge_m = sole.ahead_m if capture_m > 0.0 else -sole.behind_m
     if not abs(capture_m) > abs(edge_m) or speed_m_s * np.sign(capture_m) < RESTING_M_S:
         return None
-    pressures_m = centre_of_pressure(run.rows(slice(first, last)))
-    cop_m = float(np.mean(np.nan_to_num(pressures_m, posinf=0.0, neginf=0.0)))
-    return capture_m if cop_m * edge_m > PRESSING_SHARE * edge_m * edge_m else None
+    pressing_m = float(np.mean(np.nan_to_num(cop_m[first:last], posinf=0.0, neginf=0.0)))
+    return capture_m if pressing_m * edge_m > PRESSING_SHARE * edge_m * edge_m else None

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 import numpy as np
 from matplotlib.figure import Figure
 
+from decmesh.metrics.posture.sole_needed import ROCKING_S
 from decmesh.plots.decimation import min_max
 from decmesh.plots.drawing import INK, time_limits_s
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
@@ -43,9 +44,9 @@ def foot(runs: Sequence[ReportedRun], pictures: Pictures) -> list[Block]:
             draw_foot,
             title="Centre of pressure",
             reading=(
-                "Position of the centre of pressure forward of the ankle, averaged over 20 ms; the "
-                "shaded band is the sole. Red marks show where it reaches an edge, or the foot "
-                "carries almost no weight."
+                "Position of the centre of pressure forward of the ankle, averaged over "
+                f"{1e3 * ROCKING_S:g} ms; the shaded band is the sole. Red marks show where it "
+                "reaches an edge, or the foot carries almost no weight."
             ),
             wide=True,
         ),
@@ -83,7 +84,7 @@ def draw_foot(run: ReportedRun) -> Figure:
     axes.axhspan(behind_mm, ahead_mm, color=SOLE, linewidth=0, label="sole")
     rows, pressure_mm = min_max(
         trajectory.ticks,
-        lambda block: np.clip(1e3 * run.analysis.cop_m[block, None], behind_mm, ahead_mm),
+        lambda block: np.clip(1e3 * run.analysis.contact.cop_m[block, None], behind_mm, ahead_mm),
     )
     times_s = (trajectory.start_tick + rows) * trajectory.tick_s
     axes.plot(times_s, pressure_mm, color=INK, linewidth=0.7, label="centre of pressure")

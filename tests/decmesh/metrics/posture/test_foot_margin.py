@@ -37,14 +37,16 @@ def test_without_a_foot_there_is_no_margin() -> None:
 @pytest.mark.parametrize("stiffness", [0.0, 200.0])
 def test_centre_of_pressure_matches_the_force_plate(stiffness: float) -> None:
     run, plate_m = run_with_plate(*SOLE, f"board.0.passive.stiffness_nm_rad={stiffness}")
-    error_m = np.abs(RunAnalysis(run).cop_m[19:] - np.convolve(plate_m, np.full(20, 0.05), "valid"))
+    error_m = np.abs(
+        RunAnalysis(run).contact.cop_m[19:] - np.convolve(plate_m, np.full(20, 0.05), "valid")
+    )
     assert error_m.max() < 1e-3
     assert np.abs(np.array(plate_m)).max() > 5e-3
 
 
 def test_the_margin_is_to_the_nearest_edge() -> None:
     analysis = RunAnalysis(run_with_plate(*SOLE)[0])
-    least_m = np.minimum(0.2 - analysis.cop_m, 0.06 + analysis.cop_m).min()
+    least_m = np.minimum(0.2 - analysis.contact.cop_m, 0.06 + analysis.contact.cop_m).min()
     assert analysis.foot == (least_m, 0)
     assert least_m > 0.0
 
@@ -59,7 +61,7 @@ def test_tipping_push_gives_tipping_ticks_and_a_negative_margin() -> None:
 def test_a_braked_ankle_has_a_centre_of_pressure() -> None:
     settings = ("event=[{at_s=0.2, do='unplug', joint='ankle'}]", "unattended.how=braked")
     run, plate_m = run_with_plate(*SOLE, *settings)
-    assert RunAnalysis(run).cop_m[260:] == pytest.approx(plate_m[250:-10], abs=2e-3)
+    assert RunAnalysis(run).contact.cop_m[260:] == pytest.approx(plate_m[250:-10], abs=2e-3)
 
 
 def test_ankle_observation_contains_the_centre_of_pressure() -> None:

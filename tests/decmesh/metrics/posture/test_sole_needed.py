@@ -47,7 +47,7 @@ def test_the_needed_sole_is_the_range_of_the_force_plate(case):
     plate = [(body.foot_force_n, body.foot_cop_m) for record in twin.run() if record.tick >= 0]
     force_n, cop_m = np.array(plate).T
     run = recordings.run(name, *settings)
-    ankle_nm, normal_n = ground_reaction(run)
+    ankle_nm, normal_n, _ = ground_reaction(run)
     smooth = np.ones(run.ticks, bool)
     smooth[99:101] = case not in ("braked", "load")
     assert normal_n[smooth] == pytest.approx(force_n[smooth], abs=0.5)
@@ -67,6 +67,12 @@ def test_a_sole_with_room_for_brief_peaks_leaves_the_motion_unchanged(factor, sa
     with_sole = recordings.run("paper", SHORT, PUSH, sole)
     assert (with_sole.state_sha256 == bolted.state_sha256) == same_motion
     assert (sole_needed(with_sole).behind_m <= behind_m) == same_motion
+
+
+def test_the_shear_force_balances_a_steady_push():
+    push = 'event=[{at_s=0.1, do="push", segment="shank", force_n=20, duration_s=5}]'
+    run = recordings.run("paper", "run.duration_s=4", "board.*.initial_deg=0", push)
+    assert ground_reaction(run).shear_n[2000:].mean() == pytest.approx(-20.0, abs=0.5)
 
 
 def test_a_time_range_includes_a_push_that_began_before_it():
