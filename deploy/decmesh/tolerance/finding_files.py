@@ -85,12 +85,16 @@ class Findings:
             self.unrepeated[file] = difference
         return Finding(file, faults, outcome.kinds, messages, requirements=outcome.violated)
 
-    def table(self, searches: list[OutageSearch]) -> list[ToleranceRow]:
-        """Return the tolerance table, worst first."""
-        rows = map(self._row, searches)
+    def table(self, searches: list[OutageSearch], *, is_thorough: bool) -> list[ToleranceRow]:
+        """Return the tolerance table, worst first.
+
+        Only a thorough search reports a safe duration, because an untried start can fail far
+        sooner than the tried ones.
+        """
+        rows = (self._row(search, is_thorough=is_thorough) for search in searches)
         return sorted(rows, key=lambda row: (row.fails_at_s is None, row.fails_at_s))
 
-    def _row(self, search: OutageSearch) -> ToleranceRow:
+    def _row(self, search: OutageSearch, *, is_thorough: bool) -> ToleranceRow:
         tick_s, target, outcomes = self._subject.tick_s, search.target, search.budget.evidence
         outages = [
             Outage(
@@ -103,7 +107,8 @@ class Findings:
             for plan, outcome in outcomes.items()
             for fault in plan.faults
         ]
-        passed_ticks, boards = search.passed_ticks, self._subject.scenario.boards
+        boards = self._subject.scenario.boards
+        passed_ticks = search.passed_ticks if is_thorough else 0
         passed = [each for plan, each in outcomes.items() if plan.faults[0].ticks <= passed_ticks]
         recovery = max((each.recovery_parts_ms for each in passed), key=_total_ms, default=None)
         row = ToleranceRow(
@@ -120,7 +125,7 @@ class Findings:
             outages=outages,
             rested=search.budget.rested,
             holder=any(board in self._subject.scenario.holders for board in search.target.boards),
-            passes_at_s=seconds(passed_ticks, tick_s) or None,
+            passes_at_s=seconds(search.safe_ticks, tick_s) if passed_ticks else None,
             passed_runs=len(passed),
             narrowed=search.is_narrowed,
             recovery_ms=_total_ms(recovery) if recovery else None,

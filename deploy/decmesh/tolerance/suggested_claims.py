@@ -15,10 +15,11 @@ from typing import NamedTuple
 from decmesh.scenario.specification import ENTRIES_MAX
 from decmesh.tolerance.plans.claims import ClaimError, parse_claim
 from decmesh.tolerance.plans.faults import Target, row_label
+from decmesh.tolerance.plans.kinds import FAULT_KINDS
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.claim_spaces import ClaimSpace, TimedSpace, claim_space
 from decmesh.tolerance.searches.loss import RATES
-from decmesh.tolerance.searches.results import StressResult, ToleranceRow
+from decmesh.tolerance.searches.results import StressResult, ToleranceRow, fails_with_one_tick
 from protocol.counts import first_names
 
 MARGIN = 0.5
@@ -87,7 +88,7 @@ def _omission(
     row: ToleranceRow, rows: Mapping[RowKey, ToleranceRow], subject: Subject, *, is_full: bool
 ) -> str:
     """Return why a row has no claim. `rows` are the conclusive ones."""
-    if row.kinds and row.narrowed and row.passes_at_s is None:
+    if fails_with_one_tick(row):
         return "even a single tick fails"
     if (row.fault, row.target) not in rows:
         return AT_REST if row.rested or _is_searched(row) else "the search needs more runs"
@@ -122,7 +123,8 @@ def _conclusive(rows: list[ToleranceRow]) -> Iterator[ToleranceRow]:
 
 
 def _is_searched(row: ToleranceRow) -> bool:
-    return row.runs >= RUNS_MIN and row.coverage >= 1.0
+    lacks_figure = FAULT_KINDS[row.fault].is_swap and row.passes_at_s is None
+    return row.runs >= RUNS_MIN and row.coverage >= 1.0 and not lacks_figure
 
 
 def _candidates(

@@ -21,6 +21,7 @@ from decmesh.tolerance.plans.faults import Fault, Plan, seconds, targets_of
 from decmesh.tolerance.plans.options import StressOptions
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.trials.runner import PlanRunner
+from decmesh.tolerance.views.result_text import unplug_cells
 from tests import commands
 from tests.decmesh.tolerance.models import Pool
 
@@ -105,7 +106,7 @@ def test_a_knee_that_fails_with_one_tick_but_not_with_thirty_has_no_figure(tmp_p
 @pytest.mark.usefixtures("_forked_workers")
 def test_the_figure_is_below_the_sweep_and_its_claim_holds(tmp_path):
     claims, unsafe = compared(1, tmp_path, "unplug knee")
-    assert (claims, unsafe) == ({"unplug knee": "14ms"}, [])
+    assert (claims, unsafe) == ({"unplug knee": "15ms"}, [])
     file = tmp_path / "robot.toml"
     file.write_text(f"{file.read_text('utf-8')}\n{table_text(claims)}\n", encoding="utf-8")
     assert decmesh.test(file, out=tmp_path / "test", workers=1)
@@ -117,13 +118,33 @@ def test_at_most_one_figure_in_ten_reaches_the_first_failure_of_the_sweep(tmp_pa
     assert 10 * len(unsafe) <= JOINTS * ROBOTS
 
 
+def knee_search(folder, settings, runs=None, pool=None):
+    source = read_scenario("paper")._replace(tree=tree_of("paper", settings))
+    test = StressTest(source, StressOptions(runs, longest_s=0.2, rows=("unplug knee",)))
+    with Journal(study_folder(folder, "")) as journal:
+        return test.run(Sweep(EVALUATIONS, journal, pool or Pool()), lambda: None)
+
+
 def unplug_row(folder, boot_ms, *settings):
     settings = "run.duration_s=0.5", f"board.*.clock.start_up_ms={boot_ms}", *settings
-    source = read_scenario("paper")._replace(tree=tree_of("paper", settings))
-    test = StressTest(source, StressOptions(10, longest_s=0.2, rows=("unplug knee",)))
-    with Journal(study_folder(folder, "")) as journal:
-        (row,) = test.run(Sweep(EVALUATIONS, journal, Pool()), lambda: None).tolerance
+    (row,) = knee_search(folder, settings).tolerance
     return row, settings
+
+
+@pytest.mark.parametrize("limit", ["runs", "stop"])
+def test_a_shortened_search_gives_no_figure_and_no_claim(limit, tmp_path):
+    limits = {"runs": 40} if limit == "runs" else {"pool": Pool(runs_max=40)}
+    result = knee_search(tmp_path, ["run.duration_s=0.5"], **limits)
+    (row,) = result.tolerance
+    assert (row.kinds, row.narrowed) == (["sole-exceeded"], True)
+    assert (row.passes_at_s, row.passed_runs, row.recovery_ms) == (None, 0, None)
+    assert not result.suggested_claims
+    assert [cells[1] for cells in unplug_cells(result)] == ["needs more runs"]
+
+
+def test_a_small_budget_still_reports_that_one_tick_fails(tmp_path):
+    result = knee_search(tmp_path, ["run.duration_s=0.5", "board.*.clock.start_up_ms=300"], 10)
+    assert [cells[1] for cells in unplug_cells(result)] == ["none"]
 
 
 @pytest.mark.parametrize(("boot_ms", "is_too_long"), [(5, False), (300, True)])
@@ -134,8 +155,8 @@ def test_a_boot_that_alone_is_too_long_is_named(boot_ms, is_too_long, tmp_path):
 
 def test_the_recovery_is_the_slowest_that_a_run_gives(tmp_path):
     row, settings = unplug_row(tmp_path, 20, "unattended.how=braked")
-    plugs = []
-    for each in (each for each in row.outages if each.duration_s <= row.passes_at_s):
+    plugs, limit_s = [], 0.9 * row.fails_at_s if row.fails_at_s else 0.2
+    for each in (each for each in row.outages if each.duration_s <= limit_s):
         event = f"at_s={each.start_s}, do='unplug', joint='knee', duration_s={each.duration_s}"
         scenario = load("paper", [*settings, "run.duration_s=1", f"event=[{{{event}}}]"])
         plugs += RunAnalysis(simulated(scenario)).plugs

@@ -108,8 +108,9 @@ def test_a_claim_needs_all_its_rows_and_fault_types(paper):
     [
         ("cut knee-hip", {}, "one-way rows"),
         ("unplug knee", {"runs": RUNS_MIN - 1}, "more runs"),
-        ("sensor hip.imu", {"fails_at_s": 0.001}, "no long enough outage"),
-        ("unplug knee", {"kinds": ["fall"], "passes_at_s": None, "runs": 7}, "a single tick"),
+        ("sensor hip.imu", {"fails_at_s": 0.001, "narrowed": False}, "no long enough outage"),
+        ("unplug knee", {"passes_at_s": None}, "more runs"),
+        ("unplug knee", {"fails_at_s": 0.001, "passes_at_s": None, "runs": 7}, "a single tick"),
         ("unplug knee", {"rested": 1, "holder": True}, "at rest"),
     ],
 )
