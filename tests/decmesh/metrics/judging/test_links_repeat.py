@@ -46,7 +46,7 @@ FINDING = "28 of 40 elections failed on these links without any event"
 
 def lasting(kind, random, *, is_poor):
     """Return the settings and the events of links that fail most elections, or few."""
-    loss = round(random.uniform(0.85, 0.97) if is_poor else random.uniform(0.005, 0.03), 3)
+    loss = round(random.uniform(0.92, 0.97) if is_poor else random.uniform(0.005, 0.03), 3)
     match kind:
         case "loss":
             return {"link.loss": loss}, []
