@@ -15,7 +15,7 @@ from math import inf, log10
 from typing import NamedTuple
 
 from decmesh.metrics.summary import Summary
-from decmesh.text.table_ii import FITTED_KEYS, PAPER, PATH_ROWS, margin
+from decmesh.text.table_ii import FITTED_KEYS, OVERSHOOT, PAPER, PATH_ROWS, margin
 from plant_server.session.record import COMPLETE
 
 NO_OVERSHOOT_DEG = 0.05
@@ -81,8 +81,9 @@ def _index_distances(runs: tuple[Summary, Summary]) -> Iterator[float]:
 
 
 def _distance(key: str, measured: float | None, published: float) -> float:
-    if measured is None or (published and not measured):
-        return inf  # Without a crossing, the value does not show how near the candidate came.
+    # Without a crossing, an overshoot does not show how near the candidate came to one.
+    if measured is None or (key == OVERSHOOT and published and not measured):
+        return inf
     return abs(measured - published) / (margin(key, published) or NO_OVERSHOOT_DEG)
 
 
