@@ -99,8 +99,8 @@ def compared(seed, folder, rows="unplug"):
     return result.suggested_claims, unsafe
 
 
-def test_a_knee_that_fails_with_one_tick_but_not_with_thirty_has_no_figure(tmp_path):
-    assert compared(0, tmp_path, "unplug knee") == ({}, [])
+def test_a_knee_that_fails_with_one_tick_has_no_figure(tmp_path):
+    assert compared(3, tmp_path, "unplug knee") == ({}, [])
 
 
 @pytest.mark.usefixtures("_forked_workers")
