@@ -93,7 +93,8 @@ def test_a_brown_out_violates_the_requirements_in_python_and_in_a_trial(brown_ou
     with pytest.raises(AssertionError, match=r"0\.25"):
         result.require("none_enabled <= 0.2")
     assert [result.summary["consensus"][key] for key in ("epochs", "enabled_0")] == [15, 0]
-    problems = problems_of(Trial(load(str(brown_out)), Plan()).evaluate())
+    tipping, *problems = problems_of(Trial(load(str(brown_out)), Plan()).evaluate())
+    assert tipping.kind == "sole-exceeded"  # The brakes stop the body abruptly.
     assert [each.message.split()[0] for each in problems] == ["none_enabled", "agreed"]
 
 
