@@ -2,7 +2,10 @@
 
 An event excuses the elections that it touches, so `poor_links` may be left with too few to judge.
 If more than half of a run's elections fail, that rule is therefore applied to a repeat that has
-only the `lasting_links`. The repeat is as long as the run, and the recording stores its result.
+only the `lasting_links`. The recording stores its result.
+
+The repeat is as long as the run. A custom election also gets time to react to the start, which
+excuses most of a short run. Such a run needs the repeat even without events, and a longer one.
 
 1. Built-in boards always get it, also in realtime and without a follow-up. It runs in lockstep,
    on links that are equivalent per round.
@@ -21,12 +24,14 @@ from decmesh.metrics.judging.follow_up import can_continue
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict
 from decmesh.metrics.judging.lockstep_repeat import in_lockstep
+from decmesh.metrics.network.election_recovery import reaction_ticks
 from decmesh.metrics.network.lasting_links import lasting_links, with_only_links
 from decmesh.metrics.network.poor_links import MORE_ROUNDS
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.repeats import repeat_simulation
 from decmesh.recording.schedule import schedule_of
 from decmesh.recording.trajectory import Trajectory
+from decmesh.scenario.lengthening import lengthened
 from decmesh.tabular.confidence import is_most
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import CustomParts
@@ -51,7 +56,8 @@ def needs_links_repeat(metrics: RunMetrics) -> bool:
     if run.start_tick or not can_continue(metrics):
         return False
     is_impaired = any(link != PERFECT for link in lasting_links(run).values())
-    return bool(_event_ticks(run)) and (is_impaired or _has_trace(run))
+    has_excuse = bool(_event_ticks(run)) or _repeat_ticks(run) > run.end_tick
+    return has_excuse and (is_impaired or _has_trace(run))
 
 
 def failures_without_events(
@@ -63,7 +69,9 @@ def failures_without_events(
     if scenario.realtime is not None:
         scenario = in_lockstep(scenario)
     located = with_code_paths(scenario, launched or scenario)
-    repeat = RunMetrics(repeat_simulation(located, custom).until(run.end_tick))
+    ticks = _repeat_ticks(run)
+    longer = lengthened(located, ticks) if ticks > located.run.ticks else located
+    repeat = RunMetrics(repeat_simulation(longer, custom).until(ticks))
     return tuple(
         RunVerdict(
             KIND,
@@ -82,6 +90,11 @@ def links_reasons(metrics: RunMetrics, failures: tuple[RunVerdict, ...] | None) 
         return [Reason.of(each)._replace(category=Category.FAULTY_ELECTIONS) for each in failures]
     doubted = (leg for _, leg in named_legs(metrics) if _mostly_fails(leg))
     return [] if all(map(_shows_sound_links, doubted)) else [UNDECIDED]
+
+
+def _repeat_ticks(run: Trajectory) -> int:
+    least_ticks = 2 * reaction_ticks(run) if run.scenario.has_custom_election else 0
+    return max(run.end_tick, least_ticks)
 
 
 def _mostly_fails(leg: RunMetrics) -> bool:

@@ -40,7 +40,7 @@ def lasting_links(run: Trajectory) -> dict[Pair, LinkParameters]:
         lasting[pair] = _mildest(states)
     dead = [pair for pair, link in lasting.items() if is_down(link)]
     if len(dead) < len(lasting):
-        lasting |= {pair: _mildest([lasting[pair], _initial(scenario, pair)]) for pair in dead}
+        lasting |= {pair: _mildest([lasting[pair], _while_alive(run, pair)]) for pair in dead}
     return lasting
 
 
@@ -94,6 +94,13 @@ def _per_round(link: LinkParameters, timing: EpochTiming) -> LinkParameters:
         jitter_ticks=max((link.jitter_ticks + 1.0) // timing.round_ticks - 1.0, 0.0),
         reorder=PERFECT.reorder,
     )
+
+
+def _while_alive(run: Trajectory, pair: Pair) -> LinkParameters:
+    """Return the last parameters with which a dead link still carried frames."""
+    states = fault_history(run).links.requested_states(pair)
+    alive = [link for _, _, link in states if not is_down(link)]
+    return alive[-1] if alive else _initial(run.scenario, pair)
 
 
 def _initial(scenario: Scenario, pair: Pair) -> LinkParameters:

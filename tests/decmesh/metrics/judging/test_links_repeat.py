@@ -119,6 +119,12 @@ def test_sound_links_are_not_blamed_for_an_event(robot, kind, seed):
         {"link.loss": 0.9, "event": [{"at_s": 0.05, "do": "cut", "link": "knee-hip"}]},
         {"link.loss": 1, "event": [{"at_s": 0.2, "do": "cut", "link": "knee-hip"}]},
         {"link.loss": 0.9, "event": [{"at_s": 0.2, "do": "unplug", "joint": "hip"}]},
+        {
+            "event": [
+                {"at_s": 0, "do": "loss", "loss": 0.5},
+                {"at_s": 0.1, "do": "loss", "loss": 1, "link": "knee-hip"},
+            ]
+        },
     ],
 )
 def test_a_dead_link_does_not_excuse_poor_links(settings):
@@ -126,6 +132,12 @@ def test_a_dead_link_does_not_excuse_poor_links(settings):
     result = decmesh.run("paper", set=CALM | robot | settings, follow_up=False)
     assert result.status == "fail"
     assert "elections failed" in line(result._analysis)
+
+
+@pytest.mark.parametrize(("follow_up", "status"), [(None, "fail"), (False, "inconclusive")])
+def test_a_short_run_does_not_excuse_a_custom_election_on_poor_links(follow_up, status):
+    settings = CALM | {"run.duration_s": 3, "link.loss": 0.95}
+    assert decmesh.run("hysteresis", set=settings, follow_up=follow_up).status == status
 
 
 def line(analysis):
