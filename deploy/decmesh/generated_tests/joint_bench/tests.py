@@ -22,6 +22,7 @@ from decmesh.generated_tests.promises import kept_promises
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.custom_repeat import call_again
 from decmesh.metrics.measures.joints import joint_reading
+from decmesh.metrics.measures.record import value_of
 from decmesh.scenario.requirements import parse_requirement
 from protocol.robot.scenario import BoardSettings, ScenarioError
 
@@ -74,7 +75,7 @@ def unjudged(fixture: Fixture) -> Omission | None:
     error, robot = t.of(motion_relations.ERROR, 0, t.now_s), fixture.robot
 
     def measure(run: RunAnalysis) -> dict[str, float | None]:
-        return {error: joint_reading(run.trajectory, error)[0]}
+        return {error: value_of(joint_reading(run.trajectory, error)[0])}
 
     def gives_way() -> bool:
         try:
