@@ -75,8 +75,8 @@ def _reduced_parameter(value: TypeVar | ParamSpec | TypeVarTuple) -> Any:
 def _reduced_import(value: LazyImportType) -> Any:
     try:
         return getitem, ([value.resolve()], 0)
-    except ModuleNotFoundError as error:  # The copy fails too, but only if it is used.
-        return lazy_module, (error.name,)
+    except Exception:  # noqa: BLE001 - the copy fails too, but only if it is used
+        return lazy_module, (repr(value).split("'")[1],)  # Only its repr has the name.
 
 
 def _is_importable(value: Any) -> bool:
