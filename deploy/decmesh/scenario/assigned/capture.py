@@ -2,7 +2,8 @@
 
 1. The modules are executed once more, privately, from the code that the script imported. A value
    that differs from this baseline was assigned; an edit of the file is therefore no assignment.
-2. The assignments are tried on further private copies. Each one that fails gets a note.
+2. The assignments are tried on further private copies. One that fails is `lacking`, unless its
+   value differs in each import, as a thread does. That gets only a note.
 3. A value that the named module computes from assigned values is computed again on each board.
 4. The use of a lazy import is no assignment: the baseline resolves those that the script has used.
 """
@@ -38,6 +39,7 @@ class AssignedValues:
 
     def __init__(self, sources: Sources) -> None:
         self.notes: list[str] = []
+        self.lacking: list[str] = []
         self._sources = sources
         self._modules: dict[str, ModuleType] = {}
         self._values: dict[Address, Any] = {}
@@ -101,7 +103,7 @@ class AssignedValues:
                     self._ignore([address])
                 else:
                     self._prints[address] = before
-                    self._note(address, "it was changed in place during the run", "assign a copy")
+                    self._lack(address, "it was changed in place during the run", "assign a copy")
 
     @contextmanager
     def ignoring_changes(self) -> Iterator[None]:
@@ -146,7 +148,7 @@ class AssignedValues:
     def _compare(self) -> None:
         self._changes(0)
         self._baseline = baseline = _baseline(_Project(self._sources, self._modules))
-        self.notes, differing, earlier = [], [], {}
+        self.notes, self.lacking, differing, earlier = [], [], [], {}
         for name in self._modules:
             if (name,) not in baseline:
                 self._note((name, "*"), "the module fails when it is imported on its own")
@@ -175,7 +177,7 @@ class AssignedValues:
             try:
                 content = pickled(value) if address in self._values else None
             except FAILURES as error:
-                self._note(address, error)
+                self._lack(address, error)
                 continue
             file = os.path.realpath(str(self._modules[name].__file__))
             assignments[address] = Assignment(
@@ -197,7 +199,7 @@ class AssignedValues:
                     known.append(computed[address])
                 else:
                     reason = "its file computes it from other assigned values"
-                    self._note(address, reason, "assign only those")
+                    self._lack(address, reason, "assign only those")
 
     def _drop_failing(self, assigned: dict[Address, Assignment]) -> None:
         project = _Project(self._sources, self._modules)
@@ -205,7 +207,13 @@ class AssignedValues:
         for address, assignment in list(assigned.items()):
             if error := board.assigner.errors.get(assignment.name):
                 del assigned[address]
-                self._note(address, error)
+                self._lack(address, error)
+
+    def _lack(self, address: Address, reason: object, fix: str = "set it in its file") -> None:
+        self._note(address, reason, fix)
+        again = _Project(self._sources, self._modules).fingerprints(()).get(address)
+        if again in self._baseline.get(address, [None]):
+            self.lacking.append(self.notes.pop())
 
     def _note(self, address: Address, reason: object, fix: str = "set it in its file") -> None:
         name = ".".join(address)
