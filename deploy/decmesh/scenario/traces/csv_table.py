@@ -88,10 +88,11 @@ def parse_csv_table(text: str, choice: DelayColumn) -> Trace:
     if preferred.keys() & keys:
         delay_keys = preferred
     delay = _column(table, delay_keys, "delay_ms", "rename the others, or set trace_column")
-    time = _column(table, TIMES.keys() - {keys[delay]}, "time_s", "add it or rename the columns")
+    time_keys = TIMES.keys() & set(keys) - {keys[delay]} or {"date"}
+    time = _column(table, time_keys, "time_s", "add it or rename the columns")
     unused = set(range(len(keys))) - {time, delay}
     check_one_host(table, unused)
-    times_s, is_whole = row_times_s(table, time, TIMES[keys[time]], notes)
+    times_s, is_whole = row_times_s(table, time, TIMES.get(keys[time]), notes)
     loss = None
     if loss_keys := {keys[i] for i in unused if _LOSS.search(_words(table.names[i]))}:
         unused.discard(loss := _column(table, loss_keys, "loss", "rename the others"))
