@@ -52,6 +52,8 @@ def _with_units(*names: str) -> dict[str, float | None]:
 
 
 TIMES = _with_units("time", "timestamp", "t", "ts", "elapsed", "datetime")
+DATE = "date"
+"""Used if a table has none of `TIMES`. Beside one of those, it usually has only the day."""
 _DELAY_NAMES = ("delay", "latency", "one_way_delay", "owd", *ROUND_TRIPS)
 DELAYS = _with_units(*_DELAY_NAMES)
 LONG_DELAYS = _with_units(
@@ -88,7 +90,7 @@ def parse_csv_table(text: str, choice: DelayColumn) -> Trace:
     if preferred.keys() & keys:
         delay_keys = preferred
     delay = _column(table, delay_keys, "delay_ms", "rename the others, or set trace_column")
-    time_keys = TIMES.keys() & set(keys) - {keys[delay]} or {"date"}
+    time_keys = (TIMES.keys() - {keys[delay]}).intersection(keys) or {DATE}
     time = _column(table, time_keys, "time_s", "add it or rename the columns")
     unused = set(range(len(keys))) - {time, delay}
     check_one_host(table, unused)
