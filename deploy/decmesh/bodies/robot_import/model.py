@@ -88,6 +88,8 @@ class ModelJoint(NamedTuple):
     """Whether it is a hinge that counts as rotating in the sagittal plane."""
     to_keyframe_rad: float = 0.0
     """The angle by which a hinge must still turn to reach the keyframe."""
+    unmodelled: tuple[str, ...] = ()
+    """The properties of its spring and damper that the plant lacks."""
 
 
 class RobotModel(NamedTuple):
@@ -281,7 +283,18 @@ def _joints(
             to_keyframe_rad=float(qpos[model.jnt_qposadr[joint]] - at_rad)
             if kind == "hinge"
             else 0.0,
+            unmodelled=tuple(_unmodelled(model, joint)),
         )
+
+
+def _unmodelled(model: mujoco.MjModel, joint: int) -> Iterator[str]:
+    yields = getattr(model, "jnt_springyield", None)  # Not every supported MuJoCo has it.
+    if yields is not None and yields[joint]:
+        yield "springyield"
+    if model.jnt_stiffnesspoly[joint].any():
+        yield "nonlinear stiffness"
+    if model.dof_dampingpoly[model.jnt_dofadr[joint]].any():
+        yield "nonlinear damping"
 
 
 def _place(point: Floats, frame: RobotAxes) -> Place:

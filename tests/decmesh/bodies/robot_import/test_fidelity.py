@@ -112,6 +112,10 @@ def test_legs_without_ankles_are_a_warning():
     assert re.search("point feet.*right_knee", imported(text_of(HUMANOID))[2])
 
 
+def test_point_feet_get_one_warning():
+    assert imported(text_of(HUMANOID))[2].count("point feet") == 1
+
+
 @pytest.mark.parametrize(
     "text",
     [

@@ -53,6 +53,20 @@ def test_disabled_elements_are_not_imported():
     assert knee(edited(text, "<worldbody>", flags + "<worldbody>")).passive == Passive()
 
 
+@pytest.mark.parametrize(
+    ("attributes", "name"),
+    [
+        ('stiffness="3" springyield="0.2"', "springyield"),
+        ('stiffness="3 1"', "nonlinear stiffness"),
+        ('damping="1 0.5"', "nonlinear damping"),
+    ],
+)
+def test_a_property_that_the_plant_lacks_is_named(attributes, name):
+    model = read(with_knees(f"{KNEE} {attributes}", KNEE))
+    notes = [note for note in import_notes(model, detect_chain(model)[0]) if "ignored" in note]
+    assert [name in note and "knee_a" in note for note in notes] == [True]
+
+
 def test_a_negative_damper_is_reported_and_ignored():
     model = read(with_knees(f'{KNEE} damping="-1"', KNEE))
     chain, _ = detect_chain(model)
