@@ -2,7 +2,7 @@
 
 - A character that the encoding lacks is written as `?` on standard output and as an escape sequence
   on standard error. On standard output, signs that qualify a figure, such as `≥`, are spelt out.
-- If the reader closes its pipe, further output is discarded and the process continues.
+- If the reader closes its pipe or terminal, further output is discarded and the process continues.
 - A controller may close the streams or descriptors 1 and 2. The process writes through duplicates,
   so its own output is unaffected.
 - Any other write error on standard output raises `OutputError` once, if that output is the
@@ -13,6 +13,7 @@
 """
 
 import codecs
+import errno
 import io
 import os
 import re
@@ -127,10 +128,11 @@ class Outlet(io.RawIOBase):
 
     def __init__(self, descriptor: int, *, raises: bool) -> None:
         self.raises = raises
-        """Whether write errors other than a broken pipe raise `OutputError`."""
+        """Whether write errors raise `OutputError`, unless the reader has gone."""
         self.error: OSError | None = None
         """The error that ended the output."""
         self._descriptor = descriptor
+        self._errno_if_closed = errno.EIO if os.isatty(descriptor) else errno.EPIPE
 
     def writable(self) -> bool:
         """Return True."""
@@ -153,7 +155,7 @@ class Outlet(io.RawIOBase):
                 select.select([], [self._descriptor], [])
             except OSError as error:
                 self.error = error
-                if self.raises and not isinstance(error, BrokenPipeError):
+                if self.raises and error.errno != self._errno_if_closed:
                     raise OutputError(error.errno, error.strerror) from error
         return len(content)
 
