@@ -6,7 +6,7 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from decmesh.recording.chunk import RecordChunk
-from decmesh.recording.mcap import channels, viewer_schema
+from decmesh.recording.integrity import OPTIONAL, require_unaltered
 from decmesh.recording.source import RecordSource
 from decmesh.recording.time_range import ALL_TICKS
 from protocol.process.streams import printable
@@ -14,9 +14,6 @@ from protocol.wire.log import Log
 
 EXCERPT_LINES = 100
 """An excerpt has this many lines of each board from its start, and as many from its end."""
-UNUSED = frozenset(
-    kind.name for kind in (channels.OBSERVATION, channels.LINK, *viewer_schema.CHANNELS.values())
-)
 
 
 class LogLine(NamedTuple):
@@ -39,8 +36,9 @@ class LogExcerpt(NamedTuple):
 
 def log_lines(source: RecordSource, ticks: range = ALL_TICKS) -> Iterator[LogLine]:
     """Yield the lines of a range of ticks, in order of time. Raises `UnreadableError`."""
+    require_unaltered(source)
     with source.validating():
-        for chunk in source.chunks(ticks, UNUSED):
+        for chunk in source.chunks(ticks, OPTIONAL):
             yield from sorted(_lines(chunk, ticks), key=attrgetter("time_s", "joint"))
 
 

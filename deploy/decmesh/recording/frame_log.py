@@ -10,8 +10,9 @@ from typing import Any, NamedTuple
 
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.delivery_status import NEVER, DeliveryStatus
+from decmesh.recording.integrity import UNUSED, require_unaltered
 from decmesh.recording.mcap import channels, topics
-from decmesh.recording.reading import STATUS_BY_NAME, UNUSED, with_regenerated_links
+from decmesh.recording.reading import STATUS_BY_NAME, with_regenerated_links
 from decmesh.recording.source import RecordSource
 from decmesh.recording.time_range import ALL_TICKS
 from protocol.wire.frames import NO_EPOCH
@@ -79,6 +80,7 @@ def link_frames(
 
     A range from tick 0 includes the warm-up. Raises `UnreadableError`.
     """
+    require_unaltered(source)
     joints = source.scenario.joints
     links = [
         (sender, receiver)

@@ -19,7 +19,8 @@ from decmesh.recording.can.identifiers import (
 )
 from decmesh.recording.can.link_payloads import LinkPayloads
 from decmesh.recording.chunk import RecordChunk
-from decmesh.recording.reading import UNUSED, with_regenerated_links
+from decmesh.recording.integrity import UNUSED
+from decmesh.recording.reading import with_regenerated_links
 from decmesh.recording.replay.window import previewed
 from decmesh.recording.source import RecordSource
 from plant_server.bus.frame_times import fragment_sizes, fragment_times_ns, frame_time_ns

@@ -43,7 +43,10 @@ class _ChunkDecoder:
     def __init__(self, first: list[StoredMessage]) -> None:
         head = {topic: [data] for topic, _, data in first}
         if topics.SCENARIO not in head:
-            raise ValueError("it contains no scenario")
+            raise ValueError(
+                "it contains no scenario before its ticks; if a tool has sorted or filtered it,"
+                " use the original"
+            )
         (scenario,) = channels.SCENARIO.decode(head[topics.SCENARIO], "resolved")
         facts = channels.FACTS.decode(head.get(topics.FACTS, []), "all")
         self._scenario = recorded_scenario(canonical_json(scenario.resolved))

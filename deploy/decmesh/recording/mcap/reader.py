@@ -4,7 +4,12 @@ from collections.abc import Container, Iterator
 from pathlib import Path
 
 from decmesh.recording.mcap import topics
-from decmesh.recording.mcap.container import DamagedError, McapContainer, StoredMessage
+from decmesh.recording.mcap.container import (
+    CompressionError,
+    DamagedError,
+    McapContainer,
+    StoredMessage,
+)
 from decmesh.upgrade.mcap1 import NEW_METADATA, OLD_FORMAT, MessageUpgrade
 from plant_server.spool.spool import check_version
 from protocol.wire.frames import VERSION
@@ -12,6 +17,8 @@ from protocol.wire.frames import VERSION
 FORMAT = 4
 METADATA = "decmesh"
 """The name of the metadata record that describes the file."""
+HASH, COUNTS = "logical_sha256", "message_counts"
+"""Keys of a batch's metadata. The counts, as JSON, have their own record after the messages."""
 TIMELESS = frozenset({topics.SCENARIO, topics.FACTS, topics.EVENT, topics.REJECTIONS, topics.PACE})
 """Topics that are read regardless of the time range."""
 Batch = tuple[dict[str, str], list[StoredMessage]]
@@ -23,8 +30,8 @@ def read_batches(
 ) -> Iterator[Batch]:
     """Yield batches that never divide a tick. The selection is that of `McapContainer`.
 
-    Unless `whole` is set, a damaged file ends with its last complete tick and is marked as
-    incomplete. Raises OSError or ValueError.
+    Unless `whole` is set, a damaged file ends with its last complete tick, is marked as
+    incomplete, and has no hash. Raises OSError or ValueError.
     """
     metadata: dict[str, str] = {}
     pending: list[StoredMessage] = []
@@ -38,8 +45,11 @@ def read_batches(
                     has_ticks = True
                     yield metadata, pending[: start + new]
                     del pending[: start + new]
-    except DamagedError as error:
+    except (DamagedError, CompressionError) as error:
         del pending[_end_of_last_tick(pending) :]
+        # After readable ticks, an unknown compression is a damaged name.
+        if isinstance(error, CompressionError) and not has_ticks and not pending:
+            raise
         if not has_ticks and not pending:
             raise ValueError("it is corrupt or truncated before its first tick") from error
         if whole:
@@ -47,6 +57,7 @@ def read_batches(
                 "it is corrupt or truncated; decmesh recover saves the intact part"
             ) from error
         metadata = {**metadata, "complete": "false"}
+        metadata.pop(HASH, None)
     yield metadata, pending
 
 
@@ -73,7 +84,8 @@ def _upgraded(container: McapContainer) -> Iterator[Batch]:
             for new_topic, new_data in upgrade.convert(container.schemas[topic], topic, data)
         ]
         yield metadata, converted
-    _metadata(container)  # A file without messages must be rejected for the right reason too.
+    # A file without messages must be rejected for the right reason too.
+    yield _metadata(container) | container.metadata.get(COUNTS, {}), []
 
 
 def _metadata(container: McapContainer) -> dict[str, str]:

@@ -1,0 +1,77 @@
+"""Rejection of an MCAP file whose messages another tool has reordered, removed or changed.
+
+Such a copy can be well-formed, and give another verdict: without its boards' frames, a run has no
+failed election. A file with a valid seal is no copy, and needs no check. Any other file is read
+to its end, even for a time range, and must have:
+
+- the `logical_sha256` in its metadata;
+- the recorded number of messages in each topic that a verdict can depend on, if it has these
+  counts. They cover the reports and traces, which are not hashed.
+
+Replay does not use this check, because it compares every message and names the first difference.
+"""
+
+from collections import Counter, deque
+from collections.abc import Iterable, Iterator
+
+import msgspec
+
+from decmesh.launch.twin import gc_disabled
+from decmesh.recording.chunk import RecordChunk
+from decmesh.recording.logical_digest import LogicalDigest
+from decmesh.recording.mcap import channels, viewer_schema
+from decmesh.recording.mcap.reader import COUNTS, HASH
+from decmesh.recording.mcap.seal import is_sealed
+from decmesh.recording.source import RecordSource
+
+UNUSED = frozenset(
+    kind.name for kind in (channels.OBSERVATION, channels.EPOCH, *viewer_schema.CHANNELS.values())
+)
+"""Schemas that no column is made from."""
+OPTIONAL = UNUSED | {channels.LINK.name}
+"""Schemas that a copy may omit."""
+
+
+def require_unaltered(source: RecordSource) -> None:
+    """Check a source before a part of it is read. Raises `UnreadableError`."""
+    if _needs_check(source):
+        with source.validating(), gc_disabled():
+            deque(_checked(source, source.chunks(skipped=OPTIONAL)), maxlen=0)
+
+
+def unaltered(source: RecordSource, chunks: Iterator[RecordChunk]) -> Iterator[RecordChunk]:
+    """Check all chunks of a source as they pass. Raises ValueError after the last one."""
+    return _checked(source, chunks) if _needs_check(source) else chunks
+
+
+def _needs_check(source: RecordSource) -> bool:
+    return source.mcap is not None and not is_sealed(source.mcap)
+
+
+def _checked(source: RecordSource, chunks: Iterable[RecordChunk]) -> Iterator[RecordChunk]:
+    digest, counts, ticks = LogicalDigest(source.scenario), Counter[str](), 0
+    metadata: dict[str, str] = {}
+    for chunk in chunks:
+        digest.add(chunk)
+        counts.update({topic: len(messages) for topic, messages in chunk.stored.items()})
+        metadata = chunk.metadata
+        if chunk.records.ticks:
+            ticks = max(0, chunk.records.ticks[-1].tick + 1)
+        yield chunk
+    if HASH not in metadata:  # The file is damaged, and the caller has asked for its intact part.
+        return
+    if ticks < int(metadata["ticks"]):
+        if source.whole:
+            raise ValueError(
+                f"it has only {ticks} of its {metadata['ticks']} ticks; use the original, or let"
+                " decmesh recover save this part"
+            )
+        return
+    recorded = msgspec.json.decode(metadata.get(COUNTS, "{}"), type=dict[str, int])
+    for topic, count in recorded.items():
+        if counts[topic] != count:
+            raise ValueError(
+                f"it has {counts[topic]} instead of {count} messages on {topic}; use the original"
+            )
+    if digest.finish() != metadata[HASH]:
+        raise ValueError("its messages were reordered, removed or changed; use the original")

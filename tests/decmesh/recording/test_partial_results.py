@@ -1,0 +1,87 @@
+"""`recover` and `export` on damaged files: nothing intact is lost, and a part is called a part."""
+
+import json
+from random import Random
+
+import pytest
+from mcap.reader import make_reader
+
+from decmesh.recording.mcap import writer
+from decmesh.recording.mcap.records import Opcode
+from decmesh.recording.reading import collect
+from decmesh.recording.source import RecordSource
+from plant_server.spool import spool as spool_module
+from tests.decmesh.cli.recordings import invoke, truncate, write_spool_file
+from tests.decmesh.spools import spool
+from tests.recorded import write_mcap
+
+pytestmark = pytest.mark.slow
+SHORT = "paper", "run.duration_s=0.1"
+
+
+@pytest.fixture
+def spool_file(tmp_path, monkeypatch):
+    """Return the spool in a run folder, with many chunks."""
+    monkeypatch.setattr(spool_module, "CHUNK_BYTES", 2000)
+    (tmp_path / "scenario.json").touch()
+    return write_spool_file(spool(*SHORT, "bus.kind=can-fd"), tmp_path)
+
+
+def contents(folder):
+    return {path.name: path.read_bytes() for path in folder.iterdir() if path.suffix != ".spool"}
+
+
+@pytest.mark.parametrize("left", ["summary", "recording", "damaged recording"])
+def test_ever_shorter_spools_replace_no_result(spool_file, tmp_path, left):
+    invoke("recover", tmp_path)
+    (tmp_path / ("run.mcap" if left == "summary" else "summary.json")).unlink()
+    if left == "damaged recording":
+        truncate(tmp_path / "run.mcap", 0.9)
+    for name in ("run.recovered.mcap", "run.recovered-2.mcap"):
+        before = contents(tmp_path)
+        truncate(spool_file, 0.75)
+        result = invoke("recover", tmp_path, "--json")
+        assert json.loads(result.stdout)["file"] == str(tmp_path / name)
+        assert "keeping the existing results" in result.stderr
+        assert contents(tmp_path).items() > before.items()
+
+
+def test_recovering_the_same_part_again_adds_no_file(spool_file, tmp_path):
+    truncate(spool_file, 0.75)
+    for _ in range(2):
+        invoke("recover", tmp_path)
+        assert {*contents(tmp_path)} == {"scenario.json", "run.mcap", "summary.json"}
+
+
+@pytest.mark.parametrize("to", ["csv", "candump"])
+def test_an_export_says_that_it_is_partial(spool_file, tmp_path, to):
+    def is_partial(*options):
+        return "are partial" in invoke("export", tmp_path, "--to", to, *options).stderr
+
+    assert not is_partial()
+    truncate(spool_file, 0.75)
+    assert is_partial()
+    assert not is_partial("--end", "10ms")
+    invoke("recover", tmp_path)
+    assert is_partial()
+
+
+def test_any_damage_to_a_chunk_leaves_the_ticks_before_it(tmp_path, monkeypatch):
+    monkeypatch.setattr(writer, "CHUNK_BYTES", 100_000)
+    write_mcap(spool(*SHORT), path := tmp_path / "run.mcap")
+    with path.open("rb") as file:
+        chunk = make_reader(file).get_summary().chunk_indexes[2]
+    intact, start, rng = path.read_bytes(), chunk.chunk_start_offset, Random(0)
+    path.write_bytes(intact[:start])
+    expected = collect(RecordSource(path, whole=False)).next_tick
+    assert expected > 0
+    head_bytes = chunk.chunk_length - chunk.compressed_size
+    offsets = [*range(head_bytes), *rng.sample(range(chunk.chunk_length), 5)]
+    changes = [(offset, intact[start + offset] ^ 1) for offset in offsets]
+    changes += [(0, opcode) for opcode in (0, *Opcode, 0x86)]
+    for offset, value in changes:
+        damaged = bytearray(intact)
+        damaged[start + offset] = value
+        path.write_bytes(damaged)
+        assert collect(RecordSource(path, whole=False)).next_tick >= expected, (offset, value)
+    assert f": {expected} ticks; the recording is incomplete" in invoke("recover", path).stdout
