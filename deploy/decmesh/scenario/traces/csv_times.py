@@ -19,6 +19,8 @@ UNITS_S |= dict.fromkeys(("us", "usec", "µs", "μs"), 1e-6)
 UNIX_TIME_S_MIN, UNIX_TIME_S_MAX, UNIX_STEP_S_MAX = 1e9, 4e9, 600.0
 """An uptime in microseconds or nanoseconds can look like Unix time, but its steps are longer."""
 TIME_S_MAX = 1e9
+SERIAL_DAYS_MIN, SERIAL_DAYS_MAX, SERIAL_STEP_DAYS_MAX = 36_526.0, 73_051.0, 9e-4
+"""A spreadsheet's dates from 2000 to 2099. Read as seconds, their rate would be above 1 kHz."""
 _MINUTES = re.compile(r"(\d{1,6}):([0-5]\d)([.,]\d+)?")
 _SHORT_HOUR = re.compile(r"(?<![^ T])(?=\d:)")
 
@@ -77,6 +79,11 @@ def _time_unit_s(name: str, times: Sequence[float]) -> float:
             and step * unit_s <= UNIX_STEP_S_MAX
         ):
             return unit_s
+    if SERIAL_DAYS_MIN <= times[0] < SERIAL_DAYS_MAX and 0.0 < step < SERIAL_STEP_DAYS_MAX:
+        raise TableError(
+            f"{name!r} seems to have a spreadsheet's days, such as {times[0]:.10g}; format it as"
+            " yyyy-mm-dd hh:mm:ss.000, or name it time_s"
+        )
     # In milliseconds, the rate would be above 1 kHz, or near it for less than a second.
     step_ms_min = 2.0 if times[-1] - times[0] < 1 / UNITS_S["ms"] else 0.9
     if step >= step_ms_min:
