@@ -6,17 +6,28 @@ from random import Random
 import pytest
 from mcap.reader import make_reader
 
+from decmesh.metrics.judging.follow_up import stored_judging
 from decmesh.recording.mcap import writer
 from decmesh.recording.mcap.records import Opcode
 from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
 from plant_server.spool import spool as spool_module
+from tests.commands import decmesh
 from tests.decmesh.cli.recordings import invoke, truncate, write_spool_file
 from tests.decmesh.spools import spool
 from tests.recorded import write_mcap
 
 pytestmark = pytest.mark.slow
 SHORT = "paper", "run.duration_s=0.1"
+LAW = """
+class Law:
+    def __init__(self, config):
+        pass
+
+    def torque_nm(self, seen):
+        load = seen.body.supported
+        return -(load.mass_kg * 9.81 * load.x_m + 60 * seen.error_rad + 20 * seen.rate_rad_s)
+"""
 
 
 @pytest.fixture
@@ -44,6 +55,20 @@ def test_ever_shorter_spools_replace_no_result(spool_file, tmp_path, left):
         assert json.loads(result.stdout)["file"] == str(tmp_path / name)
         assert "keeping the existing results" in result.stderr
         assert contents(tmp_path).items() > before.items()
+
+
+def test_a_spool_without_its_follow_up_replaces_no_recording_that_has_it(tmp_path):
+    """The law is custom code, so `recover` cannot simulate the follow-up again."""
+    folder = tmp_path / "run"
+    (tmp_path / "law.py").write_text(LAW)
+    options = "--twin", "--no-mcap", "--duration", "0.3", "--out", folder
+    decmesh("run", "paper", "--set", "board.hip.controller=law:Law", *options, cwd=tmp_path)
+    invoke("recover", folder)
+    assert stored_judging(RecordSource(folder).head.facts).follow_up is not None
+    before, path = contents(folder), folder / "run.spool"
+    path.write_bytes(path.read_bytes()[:-1])
+    assert "run.recovered.mcap: 300 ticks" in invoke("recover", folder).stdout
+    assert contents(folder).items() > before.items()
 
 
 def test_recovering_the_same_part_again_adds_no_file(spool_file, tmp_path):
