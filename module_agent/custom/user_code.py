@@ -1,11 +1,13 @@
 """The distinction between the user's modules and those of Python, libraries and decmesh."""
 
+import builtins
 import os
 from collections.abc import Collection, Iterable
 from contextlib import suppress
 from functools import cache, lru_cache
 from pathlib import Path
 from types import ModuleType
+from typing import NoReturn
 
 _NEVER_FRESH = frozenset(
     {"__main__", "__mp_main__", "decmesh", "module_agent", "plant_server", "protocol"}
@@ -46,6 +48,16 @@ def locations_of(module: object) -> list[str]:
 def lazy_module(name: str) -> object:
     """Do `lazy import name`, which Python allows only at the top level of a module."""
     return eval(_LAZY_IMPORT, {"name": name})  # noqa: S307 - constant code
+
+
+def failing_import(kind: type[BaseException], message: str) -> object:
+    """Return a lazy import whose use raises an exception. Python resolves it with `__import__`."""
+
+    def fail(*_: object) -> NoReturn:
+        raise kind(message)
+
+    variables = {"name": "<failed>", "__builtins__": vars(builtins) | {"__import__": fail}}
+    return eval(_LAZY_IMPORT, variables)  # noqa: S307 - constant code
 
 
 @lru_cache(maxsize=16384)

@@ -2,8 +2,9 @@
 
 1. The modules are executed once more, privately, from the code that the script imported. A value
    that differs from this baseline was assigned; an edit of the file is therefore no assignment.
-2. The assignments are tried on further private copies. One that fails is `lacking`, unless its
-   value differs in each import, as a thread does. That gets only a note.
+2. The assignments are tried on further private copies. One that fails is `lacking`, so the run is
+   rejected. It gets only a note if it may be a leftover: if it differs from the baseline only in
+   handles such as open logs (`DataFingerprint`), or in parts that differ in each import.
 3. A value that the named module computes from assigned values is computed again on each board.
 4. The use of a lazy import is no assignment: the baseline resolves those that the script has used.
 """
@@ -14,12 +15,20 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, redirect_stdout, suppress
 from functools import lru_cache
 from io import StringIO
+from itertools import zip_longest
 from types import CodeType, FunctionType, LazyImportType, ModuleType
 from typing import Any
 from weakref import WeakKeyDictionary
 
 from decmesh.scenario.assigned.imports import Sources, imported, root_of, script_modules
-from decmesh.scenario.assigned.values import SCALARS, Address, Fingerprint, pickled, values_of
+from decmesh.scenario.assigned.values import (
+    SCALARS,
+    Address,
+    DataFingerprint,
+    Fingerprint,
+    pickled,
+    values_of,
+)
 from decmesh.scenario.user_code.pickling import resolved
 from module_agent.custom.assignments import Assignment, applied
 from module_agent.custom.board_modules import BoardModules
@@ -35,11 +44,12 @@ _LEFT_BY_RUNS = WeakKeyDictionary()
 
 
 class AssignedValues:
-    """The script's assignments for some custom modules, and notes on those that boards lack."""
+    """The script's assignments for some custom modules, and those that the boards cannot get."""
 
     def __init__(self, sources: Sources) -> None:
         self.notes: list[str] = []
-        self.lacking: list[str] = []
+        self.lacking: dict[Address, str] = {}
+        """The error for each value that the boards cannot get, until it is assigned again."""
         self._sources = sources
         self._modules: dict[str, ModuleType] = {}
         self._values: dict[Address, Any] = {}
@@ -89,11 +99,16 @@ class AssignedValues:
         added = now._modules.keys() - self._modules.keys()
         self._modules = now._modules | self._modules
         self._changes(WATCHED_BYTES_MAX)
+        self.lacking |= {at: error for at, error in now.lacking.items() if at[0] in added}
         self.notes += (note for note in now.notes if note.startswith(tuple(added)))
         return {address: item for address, item in now._assigned.items() if item.module in added}
 
-    def check_large_values(self, *, shared: bool) -> None:
-        """Note in-place changes that `update` misses. If `shared`, class objects made them."""
+    def check_large_values(self, *, shared: bool) -> list[str]:
+        """Return an error for each in-place change that `update` misses.
+
+        If `shared`, class objects made those changes, and they are ignored.
+        """
+        errors = []
         for address, before in self._prints.items():
             if before.size > WATCHED_BYTES_MAX:
                 self._prints[address] = Fingerprint(self._values[address], address[0])
@@ -103,7 +118,9 @@ class AssignedValues:
                     self._ignore([address])
                 else:
                     self._prints[address] = before
-                    self._lack(address, "it was changed in place during the run", "assign a copy")
+                    reason = "it was changed in place during the run"
+                    errors.append(_message(address, reason, "assign a copy"))
+        return errors
 
     @contextmanager
     def ignoring_changes(self) -> Iterator[None]:
@@ -147,11 +164,24 @@ class AssignedValues:
 
     def _compare(self) -> None:
         self._changes(0)
-        self._baseline = baseline = _baseline(_Project(self._sources, self._modules))
-        self.notes, self.lacking, differing, earlier = [], [], [], {}
+        project = _Project(self._sources, self._modules)
+        self._baseline = _baseline(project)
+        self._compare_with_baseline()
+        if self._assigned and any((name,) not in self._baseline for name in self._modules):
+            # A module may import only with the values that were assigned in another.
+            later = project.fingerprints(self.assignments)
+            self._baseline = self._baseline | {
+                at: [text] for at, text in later.items() if at[:1] not in self._baseline
+            }
+            self._compare_with_baseline()
+
+    def _compare_with_baseline(self) -> None:
+        baseline = self._baseline
+        self.notes, self.lacking, differing, earlier = [], {}, [], {}
         for name in self._modules:
             if (name,) not in baseline:
-                self._note((name, "*"), "the module fails when it is imported on its own")
+                reason = "the module fails when it is imported on its own"
+                self.notes.append(_message((name, "*"), reason))
         for address in {**baseline, **self._values}:
             text, left = self._text(address), _LEFT_BY_RUNS.get(self._modules[address[0]], {})
             if address in left and left[address][0] == text:
@@ -171,6 +201,7 @@ class AssignedValues:
     def _pickle(self, addresses: list[Address]) -> dict[Address, Assignment]:
         assignments, replaced = {}, set(addresses)
         for address in addresses:
+            self.lacking.pop(address, None)
             name, value = address[0], self._values.get(address)
             if address[:-1] in replaced or type(value) is LazyImportType:
                 continue
@@ -199,7 +230,8 @@ class AssignedValues:
                     known.append(computed[address])
                 else:
                     reason = "its file computes it from other assigned values"
-                    self._lack(address, reason, "assign only those")
+                    fix = "assign only those, and reload its module"
+                    self.lacking[address] = _message(address, reason, fix)
 
     def _drop_failing(self, assigned: dict[Address, Assignment]) -> None:
         project = _Project(self._sources, self._modules)
@@ -209,15 +241,21 @@ class AssignedValues:
                 del assigned[address]
                 self._lack(address, error)
 
-    def _lack(self, address: Address, reason: object, fix: str = "set it in its file") -> None:
-        self._note(address, reason, fix)
-        again = _Project(self._sources, self._modules).fingerprints(()).get(address)
-        if again in self._baseline.get(address, [None]):
-            self.lacking.append(self.notes.pop())
+    def _lack(self, address: Address, reason: object) -> None:
+        """Record a value that the boards cannot get, as an error unless it may be a leftover."""
+        absent = DataFingerprint(None, address[0]).text
+        baselines = _data_baselines(_Project(self._sources, self._modules))
+        texts = [baseline.get(address, absent) for baseline in baselines]
+        texts.append(DataFingerprint(self._values.get(address), address[0]).text)
+        parts = zip_longest(*map(str.splitlines, texts))
+        if any(first == second != present for first, second, present in parts):
+            self.lacking[address] = _message(address, reason)
+        else:
+            self.notes.append(_message(address, reason))
 
-    def _note(self, address: Address, reason: object, fix: str = "set it in its file") -> None:
-        name = ".".join(address)
-        self.notes.append(f"{name}: the boards do not get the script's value ({reason}); {fix}")
+
+def _message(address: Address, reason: object, fix: str = "set it in its file") -> str:
+    return f"{'.'.join(address)}: the boards do not get the script's value ({reason}); {fix}"
 
 
 class _Project:
@@ -248,18 +286,22 @@ class _Project:
                 copies[name] = board.call(__import__, name, None, None, ["__name__"])
         return board, copies
 
-    def fingerprints(self, assignments: Iterable[Assignment]) -> dict[Address, str]:
+    def fingerprints(
+        self, assignments: Iterable[Assignment], kind: type[Fingerprint] = Fingerprint
+    ) -> dict[Address, str]:
         """Return the fingerprints after a new import, and an entry for each module itself."""
         code = {name: found.code for name, found in self._imports.items()}
         board, copies = self.execute(assignments, code)
         with redirect_stdout(StringIO()):
-            return board.call(self._fingerprints, copies) | {(name,): "" for name in copies}
+            return board.call(self._fingerprints, copies, kind) | {(name,): "" for name in copies}
 
-    def _fingerprints(self, copies: Mapping[str, ModuleType]) -> dict[Address, str]:
+    def _fingerprints(
+        self, copies: Mapping[str, ModuleType], kind: type[Fingerprint]
+    ) -> dict[Address, str]:
         for module, name in sorted(_lazy_imports(copies) - self._unused):
             with suppress(*FAILURES):
                 getattr(copies[module], name)
-        return {at: Fingerprint(value, at[0]).text for at, value in values_of(copies).items()}
+        return {at: kind(value, at[0]).text for at, value in values_of(copies).items()}
 
 
 def _lazy_imports(modules: Mapping[str, ModuleType]) -> frozenset[Address]:
@@ -272,3 +314,9 @@ def _lazy_imports(modules: Mapping[str, ModuleType]) -> frozenset[Address]:
 def _baseline(project: _Project) -> dict[Address, list[str]]:
     """Return the fingerprints that each value can have without an assignment."""
     return {address: [text] for address, text in project.fingerprints(()).items()}
+
+
+@lru_cache(maxsize=64)
+def _data_baselines(project: _Project) -> tuple[dict[Address, str], dict[Address, str]]:
+    """Return the fingerprints of two imports, without their handles."""
+    return project.fingerprints((), DataFingerprint), project.fingerprints((), DataFingerprint)

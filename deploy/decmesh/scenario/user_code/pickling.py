@@ -9,19 +9,22 @@ from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
 from operator import getitem
+from pkgutil import resolve_name
 from types import CodeType, FunctionType, LazyImportType
 from typing import Any, ParamSpec, TypeAliasType, TypeVar, TypeVarTuple
 
 import cloudpickle
 
 from module_agent.custom.assignments import copied_alias, copied_sentinel
-from module_agent.custom.user_code import lazy_module
+from module_agent.custom.global_generators import generator_function_name
+from module_agent.custom.sandbox import FAILURES
+from module_agent.custom.user_code import failing_import
 
 
 def resolved(value: Any) -> Any:
     """Return the target of a lazy import. One that fails is returned as it is, like any value."""
     if type(value) is LazyImportType:
-        with suppress(Exception):  # The code may never use it.
+        with suppress(*FAILURES):  # The code may never use it.
             return value.resolve()
     return value
 
@@ -50,7 +53,8 @@ class CodePickler(cloudpickle.Pickler):  # type: ignore[misc]
                 return copied_alias, (value.evaluate_value,)
             case sentinel() if not _is_importable(value):
                 return copied_sentinel, (value.__name__, id(value))
-        return super().reducer_override(value)
+        name = generator_function_name(value)
+        return (resolve_name, (name,)) if name else super().reducer_override(value)
 
     def _dynamic_function_reduce(self, function: FunctionType) -> Any:
         """Give cloudpickle a copy whose annotations it can read."""
@@ -73,10 +77,13 @@ def _reduced_parameter(value: TypeVar | ParamSpec | TypeVarTuple) -> Any:
 
 
 def _reduced_import(value: LazyImportType) -> Any:
+    """Send the target of a lazy import, or else its failure. Python does not expose its name."""
     try:
         return getitem, ([value.resolve()], 0)
-    except Exception:  # noqa: BLE001 - the copy fails too, but only if it is used
-        return lazy_module, (repr(value).split("'")[1],)  # Only its repr has the name.
+    except FAILURES as error:
+        # The exception's own class may belong to the module that cannot be imported.
+        kind = next(each for each in type(error).__mro__ if each.__module__ == "builtins")
+        return failing_import, (kind, str(error))
 
 
 def _is_importable(value: Any) -> bool:
