@@ -94,6 +94,14 @@ class FolderMirror:
                     return True
         return False
 
+    def changed_originals(self) -> list[Path]:
+        """Return the files whose copies have been changed or removed."""
+        return [
+            original
+            for original, copy in self.copies.items()
+            if not 0 < _modified_ns(copy) <= _modified_ns(original)
+        ]
+
     def unprotected_names(self) -> str:
         """Return a short text for the `unprotected` originals, which is empty without any."""
         if not self.unprotected:
@@ -198,7 +206,7 @@ def _state(path: Path) -> tuple[int, ...]:
 
 def _modified_ns(path: Path) -> int:
     with suppress(OSError):
-        return path.lstat().st_mtime_ns
+        return os.lstat(path).st_mtime_ns  # `protected_files` would redirect `Path.lstat`.
     return 0
 
 

@@ -41,6 +41,8 @@ WITHHELD = "withheld"
 _UNREAD_OUTPUTS = {None, subprocess.DEVNULL, subprocess.STDOUT}
 _Function = Callable[..., Any]
 IS_OWN_READ = ContextVar("is_own_read", default=False)
+ON_OPEN: ContextVar[Callable[[Path], None] | None] = ContextVar("on_open", default=None)
+"""It receives each file that the Python code of a block opens."""
 _CURRENT: ContextVar[_Copies] = ContextVar("copies")
 
 
@@ -110,6 +112,7 @@ class _Copies:
         self, function: _Function, path: Any, flags: int, *rest: Any, **options: Any
     ) -> Any:
         """Redirect `os.open`."""
+        _report_open(path)
         if self._is_old_fifo(path) and self._withhold():
             return function(os.devnull, flags, *rest, **options)
         if not flags & (os.O_WRONLY | os.O_RDWR):
@@ -125,6 +128,7 @@ class _Copies:
 
     def change(self, function: _Function, path: Any, *rest: Any, **options: Any) -> Any:
         """Redirect a function that changes a file."""
+        _report_open(path)
         return function(self._writable(path), *rest, **options)
 
     def remove(self, function: _Function, path: Any, **options: Any) -> Any:
@@ -310,6 +314,11 @@ def _redirects(copies: _Copies) -> Iterator[tuple[dict[Any, Any], str | None, _F
         yield getattr(sys.modules.get(module_name), "__dict__", {}), name, copies.open_file
     numpy_openers = getattr(sys.modules.get("numpy.lib._datasource"), "_file_openers", None)
     yield getattr(numpy_openers, "_file_openers", {}), None, copies.open_file
+
+
+def _report_open(path: Any) -> None:
+    if (on_open := ON_OPEN.get()) and not IS_OWN_READ.get():
+        on_open(Path(_real(path)))
 
 
 def _is_link(path: Any) -> bool:

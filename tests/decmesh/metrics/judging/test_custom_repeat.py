@@ -190,7 +190,7 @@ def test_explain_repeats_the_fall_and_keeps_its_log(folder, is_stable, note_coun
 @needs_linux("forks")
 @pytest.mark.parametrize("is_editable", [False, True])
 def test_a_launcher_never_sees_a_copy_of_an_installed_project(folder, is_editable, monkeypatch):
-    monkeypatch.setattr("decmesh.metrics.judging.custom_repeat._programs", lambda _: [((), folder)])
+    monkeypatch.setattr("decmesh.metrics.judging.custom_repeat.programs", lambda _: [((), folder)])
     monkeypatch.setattr("decmesh.metrics.judging.custom_repeat.may_install", lambda *_: True)
     monkeypatch.setattr("decmesh.metrics.judging.custom_repeat.is_installed", lambda _: is_editable)
     assert (call_again(Path.cwd, load("paper"), timeout_s=600)[0] == folder) == is_editable
