@@ -36,7 +36,7 @@ class LogExcerpt(NamedTuple):
 
 def log_lines(source: RecordSource, ticks: range = ALL_TICKS) -> Iterator[LogLine]:
     """Yield the lines of a range of ticks, in order of time. Raises `UnreadableError`."""
-    require_unaltered(source)
+    require_unaltered(source, OPTIONAL)
     with source.validating():
         for chunk in source.chunks(ticks, OPTIONAL):
             yield from sorted(_lines(chunk, ticks), key=attrgetter("time_s", "joint"))

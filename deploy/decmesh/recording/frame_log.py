@@ -80,7 +80,7 @@ def link_frames(
 
     A range from tick 0 includes the warm-up. Raises `UnreadableError`.
     """
-    require_unaltered(source)
+    require_unaltered(source, UNUSED)
     joints = source.scenario.joints
     links = [
         (sender, receiver)

@@ -5,14 +5,15 @@ failed election. A file with a valid seal is no copy, and needs no check. Any ot
 to its end, even for a time range, and must have:
 
 - the `logical_sha256` in its metadata;
-- the recorded number of messages in each topic that a verdict can depend on, if it has these
-  counts. They cover the reports and traces, which are not hashed.
+- the recorded number of messages in each topic that the caller reads, if it has these counts.
+  They cover the reports, traces and link frames, which are not hashed.
 
 Replay does not use this check, because it compares every message and names the first difference.
 """
 
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator
+from itertools import chain
 
 import msgspec
 
@@ -29,26 +30,30 @@ UNUSED = frozenset(
 )
 """Schemas that no column is made from."""
 OPTIONAL = UNUSED | {channels.LINK.name}
-"""Schemas that a copy may omit."""
+"""Schemas that no verdict depends on."""
 
 
-def require_unaltered(source: RecordSource) -> None:
-    """Check a source before a part of it is read. Raises `UnreadableError`."""
+def require_unaltered(source: RecordSource, skipped: frozenset[str]) -> None:
+    """Check all but the `skipped` schemas before a partial read. Raises `UnreadableError`."""
     if _needs_check(source):
         with source.validating(), gc_disabled():
-            deque(_checked(source, source.chunks(skipped=OPTIONAL)), maxlen=0)
+            deque(_checked(source, source.chunks(skipped=skipped), skipped), maxlen=0)
 
 
-def unaltered(source: RecordSource, chunks: Iterator[RecordChunk]) -> Iterator[RecordChunk]:
+def unaltered(
+    source: RecordSource, chunks: Iterator[RecordChunk], skipped: frozenset[str]
+) -> Iterator[RecordChunk]:
     """Check all chunks of a source as they pass. Raises ValueError after the last one."""
-    return _checked(source, chunks) if _needs_check(source) else chunks
+    return _checked(source, chunks, skipped) if _needs_check(source) else chunks
 
 
 def _needs_check(source: RecordSource) -> bool:
     return source.mcap is not None and not is_sealed(source.mcap)
 
 
-def _checked(source: RecordSource, chunks: Iterable[RecordChunk]) -> Iterator[RecordChunk]:
+def _checked(
+    source: RecordSource, chunks: Iterable[RecordChunk], skipped: frozenset[str]
+) -> Iterator[RecordChunk]:
     digest, counts, ticks = LogicalDigest(source.scenario), Counter[str](), 0
     metadata: dict[str, str] = {}
     for chunk in chunks:
@@ -67,8 +72,9 @@ def _checked(source: RecordSource, chunks: Iterable[RecordChunk]) -> Iterator[Re
                 " decmesh recover save this part"
             )
         return
-    recorded = msgspec.json.decode(metadata.get(COUNTS, "{}"), type=dict[str, int])
-    for topic, count in recorded.items():
+    recorded = msgspec.json.decode(metadata.get(COUNTS, "{}"), type=dict[str, dict[str, int]])
+    read = (topics.items() for schema, topics in recorded.items() if schema not in skipped)
+    for topic, count in chain.from_iterable(read):
         if counts[topic] != count:
             raise ValueError(
                 f"it has {counts[topic]} instead of {count} messages on {topic}; use the original"

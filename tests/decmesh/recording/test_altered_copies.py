@@ -125,3 +125,10 @@ def test_a_shortened_copy_opens_only_through_recover(failed, tmp_path):
         decmesh.load(copy)
     assert "300 ticks; the recording is incomplete" in invoke("recover", copy).stdout
     assert decmesh.load(tmp_path / "copy.recovered.mcap").ending == "cut off"
+
+
+@pytest.mark.parametrize("argv", [("export",), ("log", "--frames")], ids=" ".join)
+def test_removed_link_frames_are_not_listed_as_unsent(failed, tmp_path, argv):
+    copy = copied(failed, tmp_path, without("/hip/link/knee"))
+    with pytest.raises(UnreadableError, match="on /hip/link/knee"):
+        invoke(argv[0], copy, *argv[1:])
