@@ -42,6 +42,10 @@ def normalised(command: Command, scenario: Scenario) -> Command:
         return events.SensorFault(*astuple(command))
     if not isinstance(command, LinkCommand):
         return command
+    if isinstance(
+        command, events.LinkChange
+    ):  # A stored scenario has sorted keys, a spool has not.
+        command = replace(command, changes=dict(sorted(command.changes.items())))
     return replace(
         command, pairs=tuple(sorted({*(command.pairs or all_pairs(scenario.adjacency))}))
     )

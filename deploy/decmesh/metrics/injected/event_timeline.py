@@ -5,16 +5,19 @@ torque frames. Only the initial conditions are taken from the scenario. Spans ar
 checks read the fault log.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from enum import StrEnum
+from itertools import chain, count, groupby
 from typing import NamedTuple
 
 from decmesh.metrics.injected.faults import (
     Fault,
     FaultKind,
     disturbances,
+    faulty_links,
+    faulty_traces,
+    links_text,
     motor_faults,
-    network_faults,
     sensor_faults,
 )
 from decmesh.metrics.injected.history import fault_history
@@ -27,6 +30,7 @@ from decmesh.tabular.column_statistics import matching_spans
 from plant_server.session.record import COMPLETE
 from protocol.robot.event_text import PARTITIONED, EventFormatter, ProblemEvent, describe_sides
 from protocol.robot.events import Admission, BoardFault, Sides
+from protocol.robot.link_traces import TRACE
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import FAIL_OPERATIONAL, State
 
@@ -91,9 +95,10 @@ class EventEntry(NamedTuple):
 def timeline(trajectory: Trajectory) -> list[Span]:
     """Return the spans within the time range, by lane: links, boards, partitions, stimuli."""
     start, end = trajectory.start_tick, trajectory.end_tick
-    links = merged_faults(trajectory, network_faults(trajectory), same_end=True)
+    requested = (each.fault for each in faulty_links(trajectory))
+    links = (_span(fault) for fault, _ in merged_faults(trajectory, requested, same_end=True))
     spans = [
-        *(_span(fault) for fault, _ in links),
+        *_in_free_lanes([*sorted(_trace_spans(trajectory)), *links]),
         *_board_spans(trajectory),
         *map(_span, sensor_faults(trajectory)),
         *map(_span, motor_faults(trajectory)),
@@ -107,6 +112,29 @@ def timeline(trajectory: Trajectory) -> list[Span]:
         for span in spans
         if _in_range(trajectory, span.first_tick) or span.first_tick < start < span.end_tick
     ]
+
+
+def _trace_spans(run: Trajectory) -> Iterator[Span]:
+    """Yield the outages of the traces, and the other times in which they delay or lose frames."""
+    yield from (_span(each.fault) for each in faulty_traces(run))
+    for pairs, samples in fault_history(run).links.requests.samples.items():
+        within = (each for each in samples if each.first_tick < run.end_tick)
+        for is_poor, group in groupby(
+            within, lambda s: any(s.values.values()) > (s.values["loss"] == 1)
+        ):
+            if is_poor and (poor := list(group)):
+                ticks = poor[0].first_tick, min(poor[-1].end_tick, run.end_tick)
+                yield Span(links_text(run, pairs), *ticks, SpanKind.FAULTS, TRACE)
+
+
+def _in_free_lanes(spans: Iterable[Span]) -> Iterator[Span]:
+    """Give simultaneous faults of the same links a lane each."""
+    end_ticks: dict[str, int] = {}
+    for span in spans:
+        lanes = chain([span.lane], (f"{span.lane} ({number})" for number in count(2)))
+        lane = next(each for each in lanes if end_ticks.get(each, 0) <= span.first_tick)
+        end_ticks[lane] = span.end_tick
+        yield span._replace(lane=lane)
 
 
 def _span(fault: Fault) -> Span:

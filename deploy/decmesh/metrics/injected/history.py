@@ -87,6 +87,7 @@ class FaultHistory:
             if isinstance(event, PartCommand | Refit):
                 for board in empty:
                     self._end_faults(board, tick)
+        self.links.requests.finish()
         for board in range(len(self.motors)):
             self._end_faults(board, NEVER)
 

@@ -107,11 +107,11 @@ class FailedElections:
         if only is not None:
             candidates = candidates & only
         for suspect in group:
-            fault = suspect.fault
+            fault, end_tick = suspect.fault, suspect.fault.end_tick + suspect.lag_ticks
             self._suspected[fault] = None
             during = slice(
                 np.searchsorted(self._latch_tick, fault.first_tick + suspect.onset_ticks),
-                np.searchsorted(self._first_tick, fault.end_tick + suspect.effect_ticks),
+                np.searchsorted(self._first_tick, end_tick + suspect.effect_ticks),
             )
             if not (affected := candidates[during]).any():
                 continue

@@ -5,7 +5,8 @@ of the run. A fault that starts later, ends or is healed therefore adds nothing.
 or an event that takes all frames from only some of the links.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import pairwise
 
 from msgspec.structs import replace
 
@@ -24,7 +25,7 @@ from protocol.robot.structure import all_pairs
 
 def lasting_links(run: Trajectory) -> dict[Pair, LinkParameters]:
     """Return the lasting parameters of each directed link, without those that a trace sets."""
-    scenario, history = run.scenario, fault_history(run).links
+    scenario = run.scenario
     later = [
         event.command
         for event in written_events(scenario)
@@ -32,7 +33,7 @@ def lasting_links(run: Trajectory) -> dict[Pair, LinkParameters]:
     ]
     lasting = {}
     for pair in all_pairs(scenario.adjacency):
-        requested = history.requested_states(pair)
+        requested = _requested_states(run, pair)
         states = [link for _, end, link in requested if end > scenario.election.period_ticks]
         for command in later:
             if not command.pairs or pair in command.pairs:
@@ -96,9 +97,18 @@ def _per_round(link: LinkParameters, timing: EpochTiming) -> LinkParameters:
     )
 
 
+def _requested_states(run: Trajectory, pair: Pair) -> Iterator[tuple[int, int, LinkParameters]]:
+    """Yield the states of a link without the delay and the loss that a trace sets."""
+    links = fault_history(run).links
+    for first, end, link in links.states(pair):
+        for tick, until in pairwise([first, *links.requests.changes(pair, first, end), end]):
+            own = links.requests.requested(pair, tick)
+            yield tick, until, link._replace(delay_ticks=own.delay_ticks, loss=own.loss)
+
+
 def _while_alive(run: Trajectory, pair: Pair) -> LinkParameters:
     """Return the last parameters with which a dead link still carried frames."""
-    states = fault_history(run).links.requested_states(pair)
+    states = _requested_states(run, pair)
     alive = [link for _, _, link in states if not is_down(link)]
     return alive[-1] if alive else _initial(run.scenario, pair)
 

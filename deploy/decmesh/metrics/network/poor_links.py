@@ -58,7 +58,7 @@ def links_fail_most(
 def _link_events(run: Trajectory) -> Iterator[Suspect]:
     """Yield the link faults that begin with an event, are healed or lose every frame."""
     if not all(map(is_down, lasting_links(run).values())):
-        for dead in faulty_links(run, dead_or_perfect, with_traces=False):
+        for dead in faulty_links(run, dead_or_perfect):
             yield Suspect(dead.fault, pairs=dead.pairs)
     links = fault_history(run).links
     healed = {fault: heal.tick for heal in links.heals for fault in heal.faults}
