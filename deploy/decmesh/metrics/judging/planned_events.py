@@ -2,18 +2,22 @@
 
 from typing import Any
 
+from decmesh.metrics.injected.history import fault_history
+from decmesh.metrics.injected.intervals import NEVER
 from decmesh.recording.continuation import unreached_events
 from decmesh.recording.event_range import EventRange
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.execution_order import execution_order
 from plant_server.session.command_queue import CommandQueue
-from protocol.robot.events import Admission, Event, Plug, Ready, Unplug
+from protocol.robot.events import Admission, Event, Plug, Ready
 
 
 def planned_range(run: Trajectory, facts: dict[str, Any], tick: int) -> EventRange:
     """Return an empty time range at a later tick, with the events that are executed before it."""
     queued = (*unreached_events(run, facts).events, *run.scenario.rig.late_plugs)
-    due = CommandQueue([*_open_plugs(run), *((each.tick, each.command) for each in queued)])
+    boots = (each for own in fault_history(run).boots for each in own if each.end_tick == NEVER)
+    plugs = [(each.first_tick, each.command) for each in boots if isinstance(each.command, Plug)]
+    due = CommandQueue([*plugs, *((each.tick, each.command) for each in queued)])
     later: list[tuple[int, Event]] = []
     for each in execution_order(due, run.scenario, present=()):
         if run.end_tick <= each.tick < tick:
@@ -21,14 +25,3 @@ def planned_range(run: Trajectory, facts: dict[str, Any], tick: int) -> EventRan
             later += [] if each.admitted is None else [(each.tick, Admission(each.admitted, 1))]
     events = [*run.events, *later] if later else run.events  # One list has one fault history.
     return EventRange(scenario=run.scenario, events=events, ending=run.ending, start_tick=tick)
-
-
-def _open_plugs(run: Trajectory) -> list[tuple[int, Plug]]:
-    """Return the plugs whose boards may still be starting up when a run ends."""
-    plugs: dict[int, tuple[int, Plug]] = {}
-    for tick, event in run.events:
-        if isinstance(event, Plug):
-            plugs.setdefault(event.board, (tick, event))
-        elif isinstance(event, Unplug | Admission):
-            plugs.pop(event.board, None)
-    return list(plugs.values())
