@@ -10,6 +10,7 @@ from enum import StrEnum
 from itertools import chain, count, groupby
 from typing import NamedTuple
 
+from decmesh.metrics.injected.boots import STARTING
 from decmesh.metrics.injected.faults import (
     Fault,
     FaultKind,
@@ -21,6 +22,7 @@ from decmesh.metrics.injected.faults import (
     sensor_faults,
 )
 from decmesh.metrics.injected.history import fault_history
+from decmesh.metrics.injected.intervals import Interval, split
 from decmesh.metrics.injected.merged_faults import merged_faults
 from decmesh.recording.changing_body import used_joints
 from decmesh.recording.time_range import EXCERPT
@@ -41,6 +43,7 @@ class SpanKind(StrEnum):
     CUT = "cut"
     FAULTS = "faults"
     ABSENT = "no board"
+    BOOT = STARTING
     SYNCING = "syncing"
     SAFE = "implausible sensor readings"
     FAULT = "fault"
@@ -175,7 +178,7 @@ def event_entries(trajectory: Trajectory) -> list[EventEntry]:
 
 
 def _board_spans(trajectory: Trajectory) -> Iterator[Span]:
-    """Yield the spans in which a board was absent, not driving or degraded.
+    """Yield the spans in which a board was absent, starting, not driving or degraded.
 
     A fault is labelled with its code.
     """
@@ -190,10 +193,20 @@ def _board_spans(trajectory: Trajectory) -> Iterator[Span]:
             or kind is not SpanKind.SYNCING  # In realtime, the state from warm-up lingers.
         ]
         fault_labels = dict(_failures(trajectory, board))
-        for span in sorted(spans, key=lambda span: span.first_tick):
+        boots = fault_history(trajectory).starting[board]
+        for span in sorted(_with_boots(spans, boots), key=lambda span: span.first_tick):
             fault_ticks = [tick for tick in fault_labels if tick <= span.first_tick]
             has_code = span.kind is SpanKind.FAULT and fault_ticks
             yield span._replace(label=fault_labels[fault_ticks[-1]]) if has_code else span
+
+
+def _with_boots(spans: Iterable[Span], boots: list[Interval]) -> Iterator[Span]:
+    """Split the boots off a board's absences."""
+    for span in spans:
+        own = boots if span.kind is SpanKind.ABSENT else []
+        for ticks, is_boot in split(Interval(span.first_tick, span.end_tick), own):
+            kind, label = (SpanKind.BOOT, STARTING) if is_boot else (span.kind, span.label)
+            yield Span(span.lane, *ticks, kind, label)
 
 
 def _state_looks(scenario: Scenario) -> dict[int, tuple[SpanKind, str]]:
@@ -221,5 +234,5 @@ def _side_spans(trajectory: Trajectory) -> Iterator[Span]:
             [side for side in sides if any(i in leg for i in side)]
             for leg in trajectory.scenario.legs
         )
-        split = tuple(side for in_leg in in_legs if len(in_leg) > 1 for side in in_leg)
-        since, label = max(tick, 0), describe_sides(split, joints) if split else ""
+        parts = tuple(side for in_leg in in_legs if len(in_leg) > 1 for side in in_leg)
+        since, label = max(tick, 0), describe_sides(parts, joints) if parts else ""

@@ -9,7 +9,8 @@ from functools import cached_property
 from operator import attrgetter
 from typing import NamedTuple, assert_never
 
-from decmesh.metrics.injected.intervals import NEVER, Interval, overlapping
+from decmesh.metrics.injected.boots import Boot, find_boots, starting_ticks
+from decmesh.metrics.injected.intervals import NEVER, Interval, hull_within
 from decmesh.metrics.injected.link_history import LinkHistory
 from decmesh.metrics.injected.part_history import PartHistory
 from decmesh.metrics.injected.unplugs import Timeline
@@ -24,12 +25,10 @@ from protocol.robot.events import (
     MotorFault,
     PartCommand,
     Perturbation,
-    Plug,
     ReferenceChange,
     SensorFault,
-    Unplug,
 )
-from protocol.robot.modules import PLACEHOLDER, Attach, ModuleRejection
+from protocol.robot.modules import PLACEHOLDER
 from protocol.robot.motor_stack import MotorStack
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensor_stack import SensorStack
@@ -50,14 +49,6 @@ class Outage(NamedTuple):
     end_tick: int
     board: int
     why: str
-
-
-class Boot(NamedTuple):
-    """The ticks from a plug until its board joined, was rejected, died or was unplugged again."""
-
-    first_tick: int
-    end_tick: int
-    command: Plug | Attach
 
 
 class FaultHistory:
@@ -86,24 +77,17 @@ class FaultHistory:
 
     @cached_property
     def boots(self) -> list[list[Boot]]:
-        """The boots of each board in order. A further plug does not restart one."""
-        boots: list[list[Boot]] = [[] for _ in self.scenario.boards]
-        for tick, event in self.events:
-            # In realtime, the previous board can depart after the plug.
-            has_died = isinstance(event, AnyDeparture) and event.why != "unplugged"
-            if has_died or isinstance(event, Plug | Attach | Unplug | Admission | ModuleRejection):
-                own = boots[event.board]
-                is_open = bool(own) and own[-1].end_tick == NEVER
-                if isinstance(event, Plug | Attach):
-                    own += [] if is_open else [Boot(tick, NEVER, event)]
-                elif is_open:
-                    own[-1] = own[-1]._replace(end_tick=tick)
-        return boots
+        """The boots of each board in order, one for each plug."""
+        return find_boots(self.scenario, self.events)
 
-    def boot_at(self, board: int, tick: int) -> Boot | None:
-        """Return the boot that a board is in."""
-        boots = self.boots[board]
-        return next(iter(boots[overlapping(boots, tick, tick + 1)]), None)
+    @cached_property
+    def starting(self) -> list[list[Interval]]:
+        """The ticks in which each board had been plugged in, but was not yet admitted."""
+        return [starting_ticks(boots) for boots in self.boots]
+
+    def is_starting(self, board: int, tick: int) -> bool:
+        """Return whether a board was in a boot."""
+        return hull_within(self.starting[board], tick, tick + 1) is not None
 
     def _replay_commands(self) -> None:
         sockets = self.scenario.sockets

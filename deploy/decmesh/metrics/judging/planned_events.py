@@ -15,8 +15,11 @@ from protocol.robot.events import Admission, Event, Plug, Ready
 def planned_range(run: Trajectory, facts: dict[str, Any], tick: int) -> EventRange:
     """Return an empty time range at a later tick, with the events that are executed before it."""
     queued = (*unreached_events(run, facts).events, *run.scenario.rig.late_plugs)
-    boots = (each for own in fault_history(run).boots for each in own if each.end_tick == NEVER)
-    plugs = [(each.first_tick, each.command) for each in boots if isinstance(each.command, Plug)]
+    plugs = [  # The boots that outlast the run are repeated, so that the queue gets their ends.
+        (boots[-1].first_tick, Plug(board))
+        for board, boots in enumerate(fault_history(run).starting)
+        if boots and boots[-1].end_tick == NEVER and board not in run.scenario.sockets
+    ]
     due = CommandQueue([*plugs, *((each.tick, each.command) for each in queued)])
     later: list[tuple[int, Event]] = []
     for each in execution_order(due, run.scenario, present=()):
