@@ -22,10 +22,11 @@ from protocol.robot.hardware import (
     StopSpec,
     UnattendedJoint,
 )
-from protocol.robot.leader_events import LeaderEvent, TimedUnplug
+from protocol.robot.leader_events import LeaderEvent
 from protocol.robot.leg_rules import FIRST_LEG_RULES
 from protocol.robot.scenario import RunSettings, Scenario
 from protocol.robot.sensors import SensorName, SensorSpec
+from protocol.robot.settings import TimedUnplug
 from protocol.robot.structure import Adjacency, Structure
 from protocol.wire.user_frames import FrameLimits, frame_limits
 

@@ -1,18 +1,18 @@
-"""The full duration of a scenario's timed faults, if one of its faults is on the leader's cables.
+"""The full duration of a scenario's timed faults: each end moves with its start.
 
-In a scenario with a fault of a board's cables, each end moves with its start. The loader normally
-computes this (`decmesh.scenario.queue_delays`), but only a run shows how many cables a leader has.
-The queue then applies the same rule as the commands become due.
+The loader normally applies this rule (`decmesh.scenario.queue_delays`). Only a run shows how many
+cables a leader has, so with a fault of these, the plant's queue applies it instead.
 
-Like the loader, this counts one tick for each event, and none for a start-up, a trace or a live
-command. The ends are therefore those of a scenario that names the leader's joint.
+It counts one tick for each event, and none for a start-up, a trace or a live command. The ends are
+therefore those of a scenario that names the leader's joint.
 """
 
 from collections.abc import Collection, Hashable, Iterator, Sequence
 
-from protocol.robot.events import Command, LinkCommand, Pairs, Plug, Scheduled, Unplug
-from protocol.robot.leader_events import LeaderCommand, TimedUnplug
+from protocol.robot.events import Command, LinkCommand, MidwayUnplug, Pairs, Plug, Scheduled, Unplug
+from protocol.robot.leader_events import LeaderCommand
 from protocol.robot.link_stack import FaultEnd, FaultStart, TraceStep
+from protocol.robot.settings import TimedUnplug
 
 Actions = Sequence[tuple[int, Command | LeaderCommand]]
 
@@ -35,7 +35,8 @@ class FullDurations:
         """Return the new tick of an end that would come too soon, or else count it as executed."""
         if index >= self._event_count or isinstance(command, TraceStep):
             return None
-        tick = max(due_tick, self._free_tick)
+        shares_tick = isinstance(command, MidwayUnplug)  # See `CommandQueue.continues`.
+        tick = max(due_tick, self._free_tick - shares_tick)
         pairs = command.pairs if isinstance(command, LinkCommand) else ()
         if index in self._starts:
             start, ticks = self._starts[index]

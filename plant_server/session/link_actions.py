@@ -2,13 +2,14 @@
 
 The resolved events are plain commands, because their form enters the digest. They do not show which
 command ends a timed fault. `rig.link_schedule` does, but lies outside the digest, so it is used
-only if it gives exactly those commands. Otherwise each command counts as a permanent change.
+only if it gives exactly their values. Otherwise each command counts as a permanent change.
 """
 
 from collections import deque
+from collections.abc import Collection, Iterable
 
-from protocol.robot.events import Command, LinkChange, LinkCommand
-from protocol.robot.link_stack import LinkSchedule, LinkStack
+from protocol.robot.events import PERFECT, Command, LinkChange, LinkCommand
+from protocol.robot.link_stack import LinkSchedule, LinkStack, Pair, Values
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import all_pairs
 
@@ -30,6 +31,15 @@ def initial_link_changes(scenario: Scenario) -> tuple[LinkChange, ...]:
     return tuple(LinkChange(((fault.sender, fault.receiver),), fault.changes) for fault in faults)
 
 
+def link_values(commands: Iterable[LinkCommand], pairs: Collection[Pair]) -> Values:
+    """Return the values that commands give to each link, however they group the links."""
+    values: Values = {}
+    for command in commands:
+        changes = command.changes if isinstance(command, LinkChange) else PERFECT._asdict()
+        values |= dict.fromkeys(command.pairs or pairs, changes)
+    return values
+
+
 def _merged(scenario: Scenario, schedule: LinkSchedule, events: list[Timed]) -> list[Timed] | None:
     """Replace the link commands by their actions; None if the schedule does not give them."""
     pairs = set(all_pairs(scenario.adjacency))
@@ -42,11 +52,16 @@ def _merged(scenario: Scenario, schedule: LinkSchedule, events: list[Timed]) -> 
     merged: list[Timed] = []
     remaining = deque(events)
     for tick, action in schedule.events:
-        commands = stack.apply(action)
-        while commands and remaining and not isinstance(remaining[0][1], LinkCommand):
-            merged.append(remaining.popleft())
-        for command in commands:
-            if not remaining or remaining.popleft() != (tick, command):
+        expected, given = link_values(stack.apply(action), pairs), list[LinkCommand]()
+        while link_values(given, pairs) != expected:
+            if not remaining:
+                return None
+            due_tick, command = remaining.popleft()
+            if not isinstance(command, LinkCommand):
+                merged.append((due_tick, command))
+            elif due_tick == tick:
+                given.append(command)
+            else:
                 return None
         merged.append((tick, action))
     if any(isinstance(command, LinkCommand) for _, command in remaining):

@@ -86,12 +86,12 @@ class TimedFaults:
         self._deferred_tick = tick
 
     def actions(
-        self, command: LinkChange | Unplug
+        self, command: LinkChange | Unplug, ticks: int = 0
     ) -> tuple[LinkChange | Unplug, LinkChange | Plug]:
         """Return the start and the end of a command that lasts for a limited time."""
         if isinstance(command, Unplug):
             return command, Plug(command.board)
-        return timed_fault(command, self._plant.link_stack.new_number())
+        return timed_fault(command, self._plant.link_stack.new_number(), ticks)
 
     def schedule_end(self, end: LinkChange | Plug, tick: int) -> None:
         """Queue the end of a timed fault."""

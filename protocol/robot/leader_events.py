@@ -13,7 +13,6 @@ from msgspec.structs import replace
 from protocol.robot.biped import SIDES
 from protocol.robot.cables import Cables
 from protocol.robot.events import (
-    Board,
     Command,
     MotorFault,
     Plug,
@@ -81,14 +80,6 @@ class LeaderEvent(Struct, frozen=True, array_like=True, forbid_unknown_fields=Tr
     place: Annotated[int, Meta(ge=0, le=2**31)]
     """The number of events of any kind that precede it in its tick."""
     action: LeaderCommand
-
-
-class TimedUnplug(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Identifies an unplug and a plug among a scenario's events as one timed fault."""
-
-    tick: Tick
-    board: Board
-    end_tick: Tick
 
 
 def has_cable_fault(actions: Iterable[Command | LeaderCommand]) -> bool:

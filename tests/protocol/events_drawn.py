@@ -15,6 +15,7 @@ from protocol.robot.events import (
     LinkChange,
     LinkOrder,
     LinkParameters,
+    LinkRequest,
     MotorFault,
     ReferenceOrder,
     SensorFault,
@@ -102,7 +103,7 @@ def events_of_kind(kind: type[Event], boards: int = BOARDS_MAX) -> st.SearchStra
     if "pairs" in strategies and boards < BOARDS_MAX:
         links = [(a, b) for a in range(boards) for b in (a - 1, a + 1) if 0 <= b < boards]
         strategies["pairs"] = st.lists(st.sampled_from(links), max_size=4, unique=True).map(tuple)
-    if kind is LinkChange:
+    if kind in (LinkChange, LinkRequest):
         strategies["changes"] = st.fixed_dictionaries({}, optional=PARAMETERS).filter(bool)
     if kind is Attach:
         strategies["module"] = MODULES

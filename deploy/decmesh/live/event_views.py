@@ -16,7 +16,7 @@ from decmesh.recording.source import INVALID
 from decmesh.text.fault_rows import Recovery
 from plant_server.process.changes import Changes
 from protocol.robot.event_text import EventFormatter, ProblemEvent
-from protocol.robot.events import Admission, Event, LinkCommand, Plug, is_initial_admission
+from protocol.robot.events import Admission, Event, LinkCommand, Plug, is_unlisted
 from protocol.robot.link_traces import LinkTraces
 from protocol.robot.modules import Attach
 
@@ -54,7 +54,7 @@ class EventViews:
 
     def _is_listed(self, tick: int, event: Event) -> bool:
         is_step = self.traces is not None and self.traces.is_step(tick, event)
-        return not is_step and not is_initial_admission(tick, event)
+        return not is_step and not is_unlisted(tick, event)
 
 
 class EventUpdate(TypedDict):

@@ -27,7 +27,7 @@ from plant_server.body.foot_state import FootState
 from plant_server.body.stance import STANCE_NAMES
 from protocol.robot.biped import PITCH_JOINTS
 from protocol.robot.biped import SIDES as SIDE_NAMES
-from protocol.robot.events import LinkParameters, MotorFault, tag_of, values_of
+from protocol.robot.events import LinkParameters, LinkRequest, MotorFault, tag_of, values_of
 from protocol.robot.named_events import PAIRS, SIDE, SIDES, STIMULUS, fields_with_names
 from protocol.robot.states import State
 
@@ -39,12 +39,14 @@ CHANGES = "changes"
 """The only event field that is expanded into one column per entry."""
 SIDEWAYS = "left_n"
 """The event field that only a robot with two legs has a column for."""
+REQUEST_FIELDS = ("due_tick", "number", "ends")
+"""The fields that only a `LinkRequest` has. The table lists its commands instead."""
 FILL_VALUES: dict[str, Any] = {"boolean": -1, "integer": -1, "number": nan}
 """Fill value for missing cells in npz, by field type. Other types use the empty string."""
 EVENT_COLUMNS = {
     name: FILL_VALUES.get(schema["type"], "")
     for name, schema in EVENT.fields.items()
-    if name not in ("tick", "what", CHANGES)
+    if name not in ("tick", "what", CHANGES, *REQUEST_FIELDS)
 } | dict.fromkeys(LinkParameters._fields, nan)
 """The event columns, each with its fill value."""
 ABSENT = "absent"
@@ -155,7 +157,11 @@ def _epochs(epochs: Epochs, joints: list[str], rows: slice) -> Iterator[tuple[st
 def _events(recording: Recording) -> Table:
     """Return a table with a column for every event field, empty where an event lacks it."""
     run = recording.trajectory
-    events = [entry for entry in run.events if max(entry[0], 0) >= run.start_tick]
+    events = [
+        (tick, event)
+        for tick, event in run.events
+        if max(tick, 0) >= run.start_tick and not isinstance(event, LinkRequest)
+    ]
     ticks = np.array([tick for tick, _ in events], np.int64)
     named_fields = [_flat(fields_with_names(event, run.scenario)) for _, event in events]
     return {

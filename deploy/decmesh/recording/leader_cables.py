@@ -27,7 +27,7 @@ from protocol.robot.events import (
     Scheduled,
 )
 from protocol.robot.leader_events import LeaderCommand, LeaderEvent, in_order
-from protocol.robot.link_stack import LinkSchedule, LinkStack, most_severe
+from protocol.robot.link_stack import FaultStart, LinkSchedule, LinkStack, most_severe
 from protocol.robot.scenario import Scenario, ScenarioEvent
 
 
@@ -138,6 +138,7 @@ def _named(
 ) -> Iterator[tuple[int, Command | LeaderCommand]]:
     """Drain a queue as the plant did. The other commands for the leader stay as they are."""
     due_ticks = {id(action): tick for tick, action in actions}
+    end_ticks = {each: tick for tick, each in actions if isinstance(each, LeaderCommand)}
 
     def board_for(action: LeaderCommand) -> int | None:
         if isinstance(action.command, Cables):
@@ -147,4 +148,8 @@ def _named(
     queue = scenario_queue(actions, scenario.adjacency, scenario.timed_unplugs)
     for each in execution_order(queue, board_for=board_for):
         _, action = actions[each.number]
-        yield each.due_tick, each.command if isinstance(each.command, LinkCommand) else action
+        command = each.command if isinstance(each.command, LinkCommand) else action
+        if isinstance(command, FaultStart) and isinstance(action, LeaderCommand):
+            start_tick = due_ticks[id(action)]
+            command = replace(command, ticks=end_ticks.get(action.end, start_tick) - start_tick)
+        yield each.due_tick, command

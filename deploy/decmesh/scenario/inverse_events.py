@@ -12,11 +12,11 @@ from typing import assert_never
 from msgspec.structs import asdict, astuple, replace
 from pydantic import TypeAdapter
 
+from decmesh.scenario.execution_order import execution_ticks
 from decmesh.scenario.inverse_tables import fault_keys, link_keys, module_table
 from decmesh.scenario.link_names import named_pairs
 from decmesh.scenario.load import event_context_of
 from decmesh.scenario.pushes import force_and_direction
-from decmesh.scenario.queue_delays import stated_ticks
 from decmesh.scenario.schema.event_commands import EventContext, commands
 from decmesh.scenario.schema.event_tables import AnyEvent
 from decmesh.scenario.schema.fault_amount import amount_of
@@ -42,10 +42,6 @@ def normalised(command: Command, scenario: Scenario) -> Command:
         return events.SensorFault(*astuple(command))
     if not isinstance(command, LinkCommand):
         return command
-    if isinstance(
-        command, events.LinkChange
-    ):  # A stored scenario has sorted keys, a spool has not.
-        command = replace(command, changes=dict(sorted(command.changes.items())))
     return replace(
         command, pairs=tuple(sorted({*(command.pairs or all_pairs(scenario.adjacency))}))
     )
@@ -62,18 +58,20 @@ def event_tables(
 ) -> Iterator[tuple[Table, Command]]:
     """Yield a table for each command. A fault and its end become one, with `duration_s`."""
     context, tick_s = event_context_of(scenario), scenario.run.tick_s
-    ends, merged, stated = _end_indices(schedule, scenario), set(), stated_ticks(schedule)
+    ends, merged = _end_indices(schedule, scenario), set()
+    turns = [*execution_ticks(tick for tick, _ in schedule)]
     for index, (tick, command) in enumerate(schedule):
         if index in merged:
             continue
         time_key: Table = {"at_s": duration(tick, tick_s)}
         table = time_key | _usual_keys(command, scenario)
-        if index in ends:
-            end = schedule[ends[index]]
+        end = schedule[ends[index]] if index in ends else None
+        # A duration would move the end of a start that waits. After the run, that does no harm.
+        if end and (turns[index] == tick or end[0] >= scenario.run.ticks):
             timed = table | {"duration_s": duration(end[0] - tick, tick_s)}
             if _resolves_to(timed, [(tick, command), end], scenario, context):
                 merged.add(ends[index])
-                yield table | {"duration_s": duration(stated(index, ends[index]), tick_s)}, command
+                yield timed, command
                 continue
         if not _resolves_to(table, [(tick, command)], scenario, context):
             table = time_key | {"do": "command", "command": json.dumps(events.values_of(command))}

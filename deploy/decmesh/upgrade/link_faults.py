@@ -1,9 +1,10 @@
-"""Upgrade of link faults that were recorded without `rig.link_schedule`, as two events each."""
+"""Upgrade of timed link faults that were stored without their stated durations."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from protocol.robot.events import Command, LinkCommand, LinkRepair
+from protocol.robot.events import Command, LinkCommand, LinkRepair, MidwayUnplug
+from protocol.robot.link_stack import TraceStep
 from protocol.robot.scenario import Scenario
 
 Table = dict[str, Any]
@@ -15,7 +16,7 @@ EventTables = Callable[[list[TimedCommand], Scenario], Iterable[tuple[Table, Com
 def with_link_durations(
     tables: list[Table], scenario: Scenario, event_tables: EventTables
 ) -> list[Table]:
-    """Join each timed link fault among a recording's `[[event]]` tables with its end."""
+    """Join each timed link fault with its end, in the tables of a run without a link schedule."""
     own: list[TimedCommand] = [
         (event.tick, event.command)
         for event in scenario.events
@@ -29,3 +30,19 @@ def with_link_durations(
         return tables
     joined = [table for table, _ in event_tables(own, scenario)]
     return [*joined, *(table for table in tables if table not in apart)]
+
+
+def inferred_durations(schedule: Sequence[TimedCommand]) -> Callable[[int, int], int]:
+    """Map the indices of a start and its end to a duration with which the end keeps its tick."""
+    turns, free_tick = {}, 0
+    for index, (tick, action) in enumerate(schedule):
+        if not isinstance(action, TraceStep):
+            turns[index] = max(tick, free_tick - isinstance(action, MidwayUnplug))
+            free_tick = turns[index] + 1
+
+    def between(start: int, end: int) -> int:
+        ticks = schedule[end][0] - schedule[start][0]
+        is_full = turns[end] - turns[start] >= ticks
+        return ticks if is_full else max(schedule[end][0] - turns[start], 1)
+
+    return between

@@ -14,6 +14,7 @@ from decmesh.recording.trajectory import simulated
 from decmesh.scenario.execution_order import execution_ticks, named_executions
 from decmesh.scenario.load import load
 from protocol.robot.events import Admission, Command, Plug, Scheduled, Unplug
+from protocol.robot.link_stack import timed_fault
 
 CUT = {"at_s": 0.01, "do": "cut", "link": "knee", "duration_s": 0.02}
 PUSH = {"at_s": 0.01, "do": "push", "segment": "trunk", "force_n": 1.0, "duration_s": 0.01}
@@ -141,12 +142,16 @@ def test_saving_a_run_moves_no_end(has_trace, is_shortened, tmp_path, monkeypatc
     def commands(run):
         return [(tick, type(each)) for tick, each in run.events if isinstance(each, Scheduled)]
 
+    def unstated(change, number, _ticks, protected):
+        return timed_fault(change, number, protected=protected)
+
     links = [{"trace": [[0.0, 0.0, 0.0], [0.05, 1.0, 0.1], [0.1, 0.0, 0.0]]}] * has_trace
     for seed in range(8):
         keys = SHORT | {"event": random_events(Random(seed)), "link": links}
         with monkeypatch.context() as patch, warnings.catch_warnings(action="ignore"):
             if is_shortened:
                 patch.setattr("decmesh.scenario.link_events.with_full_durations", lambda w, _: w)
+                patch.setattr("decmesh.scenario.schema.event_commands.timed_fault", unstated)
             result = decmesh.run("paper", set=keys, follow_up=False)
             result.save(folder := tmp_path / str(seed))
         (file := tmp_path / f"{seed}.toml").write_text(saved_scenario(folder).text)

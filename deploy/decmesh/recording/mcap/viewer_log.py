@@ -8,7 +8,7 @@ from decmesh.recording.mcap import viewers
 from decmesh.recording.mcap.log_time import log_time_ns
 from plant_server.session.record import COMPLETE
 from protocol.robot.event_text import EventFormatter, ProblemEvent
-from protocol.robot.events import Event, is_initial_admission
+from protocol.robot.events import Event, is_unlisted
 from protocol.robot.link_traces import LinkTraces
 from protocol.robot.scenario import Scenario
 
@@ -38,7 +38,7 @@ class ViewerLog:
     def events(self, events: Iterable[tuple[int, Event]]) -> Iterator[LogLine]:
         """Yield the lines of events, which are given with their ticks."""
         for tick, event in events:
-            if not is_initial_admission(tick, event) and not self._traces.is_step(tick, event):
+            if not is_unlisted(tick, event) and not self._traces.is_step(tick, event):
                 level = viewers.WARNING if isinstance(event, ProblemEvent) else viewers.INFORMATION
                 yield LogLine(tick, level, self._formatter.event(event))
 
