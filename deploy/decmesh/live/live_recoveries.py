@@ -32,6 +32,8 @@ from protocol.robot.events import (
     Event,
     LinkChange,
     LinkCommand,
+    LinkEvent,
+    LinkRequest,
     Plug,
     Unplug,
     is_initial_admission,
@@ -46,7 +48,7 @@ FRAMES_KEPT = 1_000_000
 """Bounds the memory and the cost of a recovery that never comes: 333 s with three boards."""
 MARGIN_PERIODS = 3
 """No tick that is further from an election affects it, even with own timers."""
-_Relevant = Command | Refit | Admission | AnyDeparture | BoardFault | ModuleRejection
+_Relevant = Command | LinkRequest | Refit | Admission | AnyDeparture | BoardFault | ModuleRejection
 
 
 class LiveRecoveries:
@@ -79,7 +81,7 @@ class LiveRecoveries:
         return found
 
     def _repairs(self, tick: int, event: Event) -> bool:
-        if isinstance(event, LinkCommand):
+        if isinstance(event, LinkEvent):
             heals = len(self._links.heals)
             self._links.apply(tick, event)
             return len(self._links.heals) > heals and self._scenario.election.enabled

@@ -31,7 +31,7 @@ from decmesh.scenario.messages.link_notes import link_notes, trace_advice
 from decmesh.tabular.column_statistics import matching_spans
 from plant_server.session.record import COMPLETE
 from protocol.robot.event_text import PARTITIONED, EventFormatter, ProblemEvent, describe_sides
-from protocol.robot.events import Admission, BoardFault, Sides
+from protocol.robot.events import Admission, BoardFault, LinkRequest, Sides
 from protocol.robot.link_traces import TRACE
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import FAIL_OPERATIONAL, State
@@ -169,7 +169,7 @@ def event_entries(trajectory: Trajectory) -> list[EventEntry]:
         EventEntry(tick, formatter.event(event), isinstance(event, ProblemEvent))
         for tick, event in trajectory.events
         if _in_range(trajectory, tick) and (tick >= 0 or not isinstance(event, Admission))
-        if not traces.is_step(tick, event)
+        if not isinstance(event, LinkRequest) and not traces.is_step(tick, event)
     ]
     if trajectory.ending not in (COMPLETE, EXCERPT):
         text = f"the run ended: {trajectory.ending}"

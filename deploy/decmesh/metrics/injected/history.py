@@ -11,7 +11,7 @@ from typing import NamedTuple, assert_never
 
 from decmesh.metrics.injected.boots import Boot, find_boots, starting_ticks
 from decmesh.metrics.injected.intervals import NEVER, Interval, hull_within
-from decmesh.metrics.injected.link_history import LinkHistory
+from decmesh.metrics.injected.link_history import link_history
 from decmesh.metrics.injected.part_history import PartHistory
 from decmesh.metrics.injected.unplugs import Timeline
 from decmesh.recording.event_range import EventRange
@@ -56,7 +56,7 @@ class FaultHistory:
 
     def __init__(self, scenario: Scenario, events: Timeline) -> None:
         self.scenario, self.events = scenario, events
-        self.links = LinkHistory(scenario)
+        self.links = link_history(scenario, events)
         self.motors = [PartHistory[MotorFault](MotorStack()) for _ in scenario.boards]
         self.sensors = [
             PartHistory[SensorFault](SensorStack(scenario.sensor_names(board)))
@@ -102,14 +102,13 @@ class FaultHistory:
             if isinstance(event, PartCommand | Refit):
                 for board in empty:
                     self._end_faults(board, tick)
-        self.links.requests.finish()
         for board in range(len(self.motors)):
             self._end_faults(board, NEVER)
 
     def _apply(self, tick: int, command: Command) -> None:
         """Note a command. The follow-up and the checks for late and lost faults see no others."""
         if isinstance(command, LinkCommand):
-            self.links.apply(tick, command)
+            pass  # `link_history` has followed it.
         elif isinstance(command, MotorFault):
             self.motors[command.board].apply(tick, command)
         elif isinstance(command, SensorFault):
