@@ -7,6 +7,7 @@ The path from the frames to the verdict on failed elections:
     election_causes            Ranks them, and decides which failures have no excuse.
       touched_elections        The elections that a fault excuses.
       lost_votes               The votes that a link fault hit.
+      timely_votes             The same election with less loss.
       fault_attribution        The record of each election's faults, and its wording.
       custom_election_causes   The same decision for custom code.
       poor_links               Lasting loss and delay cannot excuse most elections.

@@ -35,10 +35,10 @@ def custom_election_failures(
     fix: str,
 ) -> ElectionFailures:
     """Attribute the failed elections to faults, and judge the recovery from these."""
-    failed, reaction = FailedElections(run, epochs), reaction_ticks(run)
+    votes = NeededVotes(run, epochs, boards)
+    failed, reaction = FailedElections(run, epochs, votes), reaction_ticks(run)
     reaction_epochs = reaction // run.scenario.election.period_ticks
     lost = lost_votes(run, epochs, boards, before=reaction_epochs)
-    votes = NeededVotes(run, epochs, boards)
     attribute_touched(failed, suspects, Reach(losses=lost[failed.rows]), paused, votes)
     touched, disturbed = failed.explained(), None
     if epochs.stale.any():

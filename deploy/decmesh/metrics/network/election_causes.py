@@ -122,10 +122,11 @@ def _built_in_failures(
     paused: Flags | None,
     boards: Sequence[int],
 ) -> ElectionFailures:
-    scenario, failed = run.scenario, FailedElections(run, epochs)
+    needed = NeededVotes(run, epochs, boards)
+    scenario, failed = run.scenario, FailedElections(run, epochs, needed)
     likely = _likely_reach(run, epochs, suspects, boards)
-    # Drawing the votes again is slow, and a lone fault has no rival.
-    votes = NeededVotes(run, epochs, boards) if sum(map(len, suspects)) > 1 else None
+    # A lone fault has no rival to be ranked against.
+    votes = needed if sum(map(len, suspects)) > 1 else None
     _name_blocking_faults(run, failed, suspects, paused, votes)
     needs_advice = bool(failed.unexplained.any())
     # This step only changes the wording: the settings are checked even if it explains the rest.

@@ -74,12 +74,17 @@ class ElectionFailures(NamedTuple):
 
 
 class FailedElections:
-    """The failed elections of a run, and the number that each fault explains."""
+    """The failed elections of a run, and the number that each fault explains.
 
-    def __init__(self, run: Trajectory, epochs: Epochs) -> None:
-        self._run = run
+    A loss that `votes` clears still excuses an election that it touched, but is not named for it.
+    """
+
+    def __init__(self, run: Trajectory, epochs: Epochs, votes: NeededVotes | None = None) -> None:
+        self._run, self._votes = run, votes
         self.rows = np.flatnonzero(epochs.failed(run.scenario.election))
         self.unexplained = np.ones(len(self.rows), dtype=bool)
+        self._unnamed = np.zeros_like(self.unexplained)
+        """The elections that only a cleared loss excuses."""
         self.causes: dict[int, Fault] = {}
         """For the row of each explained election, a fault that explains it."""
         self._epochs = len(epochs.number)
@@ -127,7 +132,18 @@ class FailedElections:
             if votes is not None:
                 places = places[[votes.has_hit(suspect, row) for row in self.rows[places].tolist()]]
             if 0 < len(places) <= self._elections_max(suspect):
-                self._explain(fault, places)
+                self._explain(fault, places if votes else self._without_cleared(suspect, places))
+
+    def _without_cleared(self, suspect: Suspect, places: Integers) -> Integers:
+        """Excuse the elections for which a suspect is cleared, and return the others."""
+        if self._votes is None:
+            return places
+        is_cleared = np.array([self._votes.clears(suspect, row) for row in self.rows[places]])
+        cleared = places[is_cleared & self.unexplained[places]]
+        self.unexplained[cleared], self._unnamed[cleared] = False, True
+        self.causes.update(dict.fromkeys(self.rows[cleared].tolist(), suspect.fault))
+        named: Integers = places[~is_cleared]
+        return named
 
     def attribute_rows(self, fault: Fault, rows: Integers) -> None:
         """Attribute the unexplained elections among some rows of the epochs to a fault."""
@@ -137,7 +153,7 @@ class FailedElections:
     def _explain(self, fault: Fault, places: Integers) -> None:
         if len(named := places[~self._unanimous[places]]):
             self._places.setdefault(fault, []).append(named)
-        self.unexplained[places] = False
+        self.unexplained[places] = self._unnamed[places] = False
         self.causes.update(dict.fromkeys(self.rows[places].tolist(), fault))
 
     def explained(self) -> Flags:
@@ -166,7 +182,7 @@ class FailedElections:
         `boards` are the indices in the whole robot, on which the phase of each clock depends.
         A slow clock only makes the readings of step firmware older.
         """
-        run, unexplained = self._run, self.unexplained.copy()
+        run, unexplained = self._run, self.unexplained | self._unnamed
         for own, (index, board) in enumerate(zip(boards, run.scenario.boards, strict=True)):
             if board.clock.skew_ppm >= 0.0 or board.step is not None:
                 continue
@@ -214,7 +230,7 @@ class FailedElections:
         if self._unanimous.all():
             return (), unanimous
         causes, advice = self._counted_causes(), [fix] if fix else []
-        if not fix and (rest := int((self.unexplained & ~self._unanimous).sum())):
+        if not fix and (rest := int(((self.unexplained | self._unnamed) & ~self._unanimous).sum())):
             count = rest if rest < len(self.rows) else None
             causes.append(_unexplained_text(self._run, count, breakdowns))
         if count := int(self._unanimous.sum()):
@@ -243,7 +259,8 @@ class FailedElections:
         parts = [f"{count:,} caused by {self._name(fault)}" for fault, count in shown]
         if others := len(counts) - len(shown):
             parts.append(f"others caused by {counted(others, 'more fault')}")
-        if counts.total() > (np.isin(self.rows, [*self.causes]) & ~self._unanimous).sum():
+        named = np.isin(self.rows, [*self.causes]) & ~(self._unanimous | self._unnamed)
+        if counts.total() > named.sum():
             parts.append("some had several of these causes")
         return parts
 

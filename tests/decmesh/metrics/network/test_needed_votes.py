@@ -1,9 +1,11 @@
 """Each cause that is named for a failed election agrees with that election's recorded frames.
 
 The oracle reads only the frames, and floods the maximum along them. It knows nothing of suspects.
+What would have happened without a loss, it reads from a second run, in which that loss is tiny.
 """
 
 import os
+from dataclasses import replace
 from math import inf
 from random import Random
 
@@ -22,22 +24,30 @@ RULE = "tests.decmesh.metrics.network.test_lost_votes:Correct"
 PROTOCOLS = ("max-consensus", "quorum", "max-consensus", RULE)
 LOST = DeliveryStatus.LOST, DeliveryStatus.CORRUPT
 HIP_WINS = "board.hip.reference_deg=60", "run.duration_s=0.2", "election.period_s=0.02"
+TINY = 1e-12
+"""A loss that is scaled by this drops no frame, but leaves every command in its tick."""
 
 
-def random_trace(rng):
+def random_trace(rng, scale, outage):
     """Return rows with a usual delay, outages and a slow reply."""
     usual = rng.choice([0, 1])
-    states = [*[(usual, 0)] * 6, (0, 1), (0, 1), (usual, 0.5), (rng.choice([2, 8]), 0)]
+    states = [
+        *[(usual, 0)] * 6,
+        (0, outage),
+        (0, outage),
+        (usual, 0.5 * scale),
+        (rng.choice([2, 8]), 0),
+    ]
     return [[ms / 1000, *rng.choice(states)] for ms in range(0, DURATION_MS, 7)]
 
 
-def random_event(rng, links):
+def random_event(rng, links, scale):
     fault = rng.choice(
         [
             'do="cut"',
-            f'do="loss", loss={rng.choice([0.05, 0.3, 0.7])}',
-            'do="faults", corrupt=0.4',
-            'do="faults", burst_start=0.05, burst_end=0.15',
+            f'do="loss", loss={rng.choice([0.05, 0.3, 0.7]) * scale}',
+            f'do="faults", corrupt={0.4 * scale}',
+            f'do="faults", burst_start={0.05 * scale}, burst_end=0.15',
             f'do="delay", delay_ms={rng.choice([1, 6])}',
             'do="faults", jitter_ms=4',
         ]
@@ -48,16 +58,17 @@ def random_event(rng, links):
     return f"{{at_s={at_ms / 1000}, duration_s={duration_ms / 1000}, {fault}, {target}}}"
 
 
-def random_plan(seed):
+def random_plan(seed, scale=1.0, outage=1.0):
     """Return the settings of a chain or a ring with rival link faults, and 30 elections."""
     rng, protocol = Random(seed), PROTOCOLS[seed % len(PROTOCOLS)]
     spare = ["ankle-hip"] if rng.random() < 0.25 else []
     links = ["ankle-knee", "knee-hip", "hip-knee", *spare]
-    trace = f"trace={random_trace(rng)}"
-    constant = rng.choice([trace, f"knee-hip.{trace}", "loss=0.25", "delay_ms=1"])
+    trace = f"trace={random_trace(rng, scale, outage)}"
+    constant = rng.choice([trace, f"knee-hip.{trace}", f"loss={0.25 * scale}", "delay_ms=1"])
     # A board changes unequal links in consecutive ticks, so such faults have no exact times.
     events = [
-        random_event(rng, ["all"] if constant == trace else links) for _ in range(rng.randint(2, 5))
+        random_event(rng, ["all"] if constant == trace else links, scale)
+        for _ in range(rng.randint(2, 5))
     ]
     rounds = rng.choice([4, 6]) * (2 if protocol == "quorum" else 1)
     return (
@@ -73,12 +84,19 @@ def random_plan(seed):
     )
 
 
-def informed_ticks(recording, row):
-    """Return the tick in which each board first held the maximum, by the frames alone."""
+def most_urgent(recording, row):
+    return max((urgency, board) for board, urgency in enumerate(recording.epochs.w_rad[row]))[1]
+
+
+def informed_ticks(recording, row, start=None):
+    """Return the tick in which each board first held the maximum, by the frames alone.
+
+    `start` is the board and the tick from which it spreads, if not from the opening.
+    """
     epochs = recording.epochs
     informed = [inf] * epochs.members.shape[1]
-    winner = max(range(len(informed)), key=lambda board: (epochs.w_rad[row, board], board))
-    informed[winner] = epochs.first_tick[row]
+    board, first_tick = start or (most_urgent(recording, row), epochs.first_tick[row])
+    informed[board] = first_tick
     for tick in range(epochs.first_tick[row], epochs.latch_tick[row]):
         for (sender, receiver), link in recording.links.items():
             if informed[sender] <= tick < link.consumed_tick[tick]:
@@ -135,9 +153,37 @@ def agrees(recording, row, fault, rivals):
     return late > 0 and not (fits and not all(map(is_delay, rivals)))
 
 
-def causes(settings):
+def late_boards(recording, row, start=None):
+    informed = informed_ticks(recording, row, start)
+    return {board for board, tick in enumerate(informed) if tick > recording.epochs.latch_tick[row]}
+
+
+def dropped_a_timely_vote(recording, spared, row, fault):
+    """Return whether a lost maximum, had it arrived, would have reached a board that lacked it."""
+    informed, unaware = informed_ticks(recording, row), late_boards(recording, row)
+    return any(
+        unaware - late_boards(spared, row, (receiver, arrival))
+        for sender, receiver in fault.pairs or recording.links
+        for tick in range(recording.epochs.first_tick[row], recording.epochs.latch_tick[row])
+        if informed[sender] <= tick and fault.first_tick <= tick + 1 < fault.end_tick
+        if recording.links[sender, receiver].delivery[tick] in LOST
+        if tick
+        < (arrival := spared.links[sender, receiver].consumed_tick[tick])
+        < informed[receiver]
+    )
+
+
+def is_random_loss(fault):
+    return not (fault.stops_frames or is_delay(fault))
+
+
+def recorded(settings, name="paper"):
+    return read_back(native_spool.__wrapped__(name, *settings))
+
+
+def causes(settings, name="paper"):
     """Return the recording, and the named faults of each failed election."""
-    recording = read_back(native_spool.__wrapped__("paper", *settings))
+    recording = recorded(settings, name)
     named = {}
     failures = RunMetrics(recording.trajectory).election_failures
     for fault, rows in failures.explained if failures else ():
@@ -151,13 +197,80 @@ def test_each_named_fault_hit_a_vote_that_the_election_needed(seed):
     recording, named = causes(random_plan(seed))
     failed = recording.epochs.failed(recording.trajectory.scenario.election)
     assert sorted(named) == failed.nonzero()[0].tolist()
+    with_outages, lossless = (
+        replace(recording, links=recorded(random_plan(seed, TINY, outage)).links)
+        for outage in (1.0, TINY)
+    )
+    protocol = PROTOCOLS[seed % len(PROTOCOLS)]
+
+    def is_right(row, fault, rivals):
+        if not is_random_loss(fault):
+            spared = lossless if is_delay(fault) else with_outages
+            frames = recording, *([spared] if late_boards(spared, row) else [])
+            return any(agrees(each, row, fault, rivals) for each in frames)
+        if protocol != "quorum" and late_boards(with_outages, row):
+            return False
+        if protocol == "max-consensus":
+            return dropped_a_timely_vote(recording, with_outages, row, fault)
+        return agrees(recording, row, fault, rivals)
+
     wrong = [
         (row, fault.describe(recording.trajectory))
         for row, faults in named.items()
         for fault in faults
-        if not agrees(recording, row, fault, faults)
+        if not is_right(row, fault, faults)
     ]
     assert not wrong, wrong
+
+
+def chain_plan(seed, scale):
+    """Return five boards with a loss, and with one slow link at a time."""
+    rng = Random(seed)
+    protocol = ("max-consensus", "quorum", "event-triggered")[seed % 3]
+    events = [
+        f'{{at_s={at_ms / 1000}, duration_s=0.09, do="delay", link="j{board}-j{board + 1}",'
+        f" delay_ms={rng.randint(1, 5)}}}"
+        for at_ms in range(15, DURATION_MS - 100, 120)
+        for board in [rng.randint(1, 4)]
+    ]
+    return (
+        "body.modules=5",
+        f"run.seed={seed}",
+        f"run.duration_s={DURATION_MS / 1000}",
+        f"board.{rng.choice(['j1', 'j2', 'j5'])}.reference_deg=20",
+        f"election.protocol={protocol}",
+        f"election.rounds={rng.choice([8, 10, 12] if protocol == 'quorum' else [5, 6, 7])}",
+        "election.period_s=0.02",
+        f"event=[{', '.join(events)}]",
+        f"link.{rng.choice(['', 'j2-j3.', 'j4-j5.'])}loss={0.4 * scale}",
+    )
+
+
+@pytest.mark.parametrize("seed", range(PLANS // 2))
+def test_a_loss_is_named_only_if_the_election_succeeds_without_it(seed):
+    recording, named = causes(chain_plan(seed, 1.0), "chain")
+    spared = recorded(chain_plan(seed, TINY), "chain")
+    election = recording.trajectory.scenario.election
+    failed, fails_anyway = (each.epochs.failed(election) for each in (recording, spared))
+    rows = [
+        row
+        for row in failed.nonzero()[0].tolist()
+        if row < len(fails_anyway) and most_urgent(recording, row) == most_urgent(spared, row)
+    ]
+    blamed = [row for row in rows if any(map(is_random_loss, named.get(row, ())))]
+    # In a quorum, a less urgent board can win because the most urgent one is too far away.
+    assert blamed == [
+        row
+        for row in rows
+        if not fails_anyway[row] and spared.epochs.enabled[row, most_urgent(spared, row)]
+    ]
+
+
+@pytest.mark.parametrize(("delay_ms", "cause"), [(1, "loss"), (5, "delay")])
+def test_a_loss_is_not_named_if_the_next_hop_would_have_been_late(delay_ms, cause):
+    links = "link.knee-hip.loss=0.7", f"link.ankle-knee.delay_ms={delay_ms}"
+    _, named = causes((*links, "election.rounds=4", *HIP_WINS))
+    assert {cause in fault.name for faults in named.values() for fault in faults} == {True}
 
 
 @pytest.mark.parametrize("usual_ms", [0, 1])
