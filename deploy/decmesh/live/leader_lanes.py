@@ -34,7 +34,7 @@ class Mark(NamedTuple):
 def mark(stretch: Stretch, cause: StretchCause) -> Mark:
     """Describe a stretch with the words of the run's result."""
     ticks, is_hand_over = stretch.ticks, cause.relation is Relation.HAND_OVER
-    fault = "" if cause.fault is None else cause.fault.name
+    fault = "" if cause.fault is None else cause.fault.name_during(ticks[:1])
     return Mark(ticks.start, ticks.stop, cause_text(cause, stretch), is_hand_over, fault)
 
 

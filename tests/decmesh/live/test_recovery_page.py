@@ -71,9 +71,9 @@ def test_a_running_robot_lists_each_recovery_once_it_is_known(browser, tmp_path)
 def test_a_booting_board_is_starting_and_its_plug_is_listed(browser, tmp_path):
     def check(page):
         page.wait_for(".boards tbody tr", "hipstarting")
-        page.wait_for(".events", "plug requested")
+        page.wait_for(".events", "plugged in")
         listed = page.each(".events li", "e.checkVisibility() && e.innerText")
-        assert "0.180 s\nhip: plug requested" in listed
+        assert "0.180 s\nhip plugged in" in listed
 
     options = *FAULTS, "--set=board.hip.clock.start_up_ms=50", "--set=run.duration_s=0.6"
     with live_run(browser, "paper", tmp_path / "run", *options, "--no-follow-up") as page:

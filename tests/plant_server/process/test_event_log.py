@@ -90,8 +90,25 @@ def test_a_hot_plug_has_one_line_for_each_change():
     log.show(250, [Ready(1), Admission(1, 2), Sides(((0, 1, 2),))], 100.0)
     assert lines == [
         "knee unplugged; partitioned: ankle | hip",
-        "knee is back; no partition remains",
+        "knee plugged in",
+        "knee has started; no partition remains",
     ]
+
+
+@pytest.mark.parametrize(
+    ("ticks", "expected"),
+    [
+        ([[Plug(2), Admission(2, 2)]], ["hip is back"]),
+        ([[Plug(2)], [Unplug(2)]], ["hip plugged in", "hip unplugged while starting"]),
+        ([[Plug(2)], [Plug(2)]], ["hip plugged in", "hip: plug requested"]),
+        ([[Plug(1)]], ["knee: plug requested"]),
+    ],
+)
+def test_only_a_plug_that_begins_a_boot_is_reported_as_done(ticks, expected):
+    log, lines = short_log()
+    for tick, events in enumerate([[Unplug(2), Departure(2, "unplugged")], *ticks]):
+        log.show(tick, events, 100.0)
+    assert lines == ["hip unplugged", *expected]
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,8 @@ function faultsOf({ boards, cables }) {
   const faulty = used.flatMap(({ name, links }) => links.filter(({ faults }) => faults).slice(0, 1).map(({ look, faults }) => ({ name, look, faults })));
   const targetOf = ({ name, faults }) => (used.length > 1 && faulty.filter((other) => other.faults === faults).length === used.length ? "all links" : name);
   return new Map([
-    ...boards.filter(({ state, status }) => state === "absent" && status !== "socket").map(({ joint }) => [joint, [`${joint}: no board`, "outage"]]),
+    ...boards.filter(({ state, status }) => state === "absent" && !["socket", "starting"].includes(status)).map(({ joint }) => [joint, [`${joint}: no board`, "outage"]]),
+    ...boards.filter(({ state, status }) => state === "absent" && status === "starting").map(({ joint }) => [`${joint} starting`, [`${joint} starting`, "outage"]]),
     ...faulty.map((link) => (link.look === "cut" ? [`${link.name} cut`, [`${link.name} cut`, "cut"]] : [`${link.name} ${link.faults}`, [`${targetOf(link)}: ${link.faults}`, "link"]])),
   ]);
 }

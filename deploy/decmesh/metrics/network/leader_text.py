@@ -24,10 +24,11 @@ def cause_text(cause: StretchCause, stretch: Stretch) -> str:
         return STAGGERED if stretch.is_overlap else HAND_OVER
     if fault is None:
         return WITHOUT_FAULT.get(relation, "")
+    name = fault.name_during(stretch.ticks)
     if relation is not Relation.COINCIDENCE:
-        return f"caused by {fault.name}"
+        return f"caused by {name}"
     has_ended = stretch.ticks.start >= fault.end_tick - fault.skew_ticks
-    return f"{'just after' if has_ended else 'during'} the fault ({fault.name})"
+    return f"{'just after' if has_ended else 'during'} the fault ({name})"
 
 
 def boards_text(scenario: Scenario, boards: Sequence[int], named_max: int = 2) -> str:

@@ -5,28 +5,25 @@ host; in realtime they include the start of the process.
 """
 
 from collections.abc import Iterator
-from functools import partial
 from typing import Any, NamedTuple
 
 import numpy as np
 
+from decmesh.metrics.injected.boots import Boot
+from decmesh.metrics.injected.history import fault_history
+from decmesh.metrics.injected.intervals import NEVER, overlapping
 from decmesh.metrics.injected.lost_events import LostEvent
-from decmesh.metrics.injected.unplugs import abandoned_unplugs
 from decmesh.metrics.network.election_latency import decision_tick
 from decmesh.metrics.network.heals import decided_before, delay_text, timed_recovery
 from decmesh.metrics.network.recovery_parts import RecoveryParts
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import BLOCK_ROWS, take
-from protocol.robot.body_changes import Refit
 from protocol.robot.events import (
     Admission,
-    AnyDeparture,
-    Event,
     PartCommand,
     Plug,
     Unplug,
-    is_initial_admission,
 )
 from protocol.robot.modules import Attach, ModuleRejection, decode_module
 from protocol.robot.states import DRIVING
@@ -84,11 +81,10 @@ def plug_timings(run: Trajectory, epochs: Epochs | None) -> list[PlugTiming]:
 def skipped_boot_text(run: Trajectory, plug: PlugTiming) -> str:
     """Return a clause if a plug's times omit the boot, which only a command simulates; else ""."""
     board = run.joints.index(plug.joint)
-    clock = run.scenario.boards[board].clock
-    if not (clock.start_up_ticks or clock.start_up_jitter_ticks) or any(
-        tick == plug.tick and isinstance(event, Plug | Attach) and event.board == board
-        for tick, event in run.events
-    ):
+    clock, boots = run.scenario.boards[board].clock, fault_history(run).boots[board]
+    near = boots[overlapping(boots, plug.tick - 1, plug.tick + 1)]  # A boot can have no length.
+    is_commanded = any(boot.command for boot in near if boot.first_tick == plug.tick)
+    if is_commanded or not (clock.start_up_ticks or clock.start_up_jitter_ticks):
         return ""
     return "a restart by hand skips the boot time (clock.start_up_ms)"
 
@@ -149,57 +145,26 @@ def _name(plug: PlugTiming) -> str:
 
 def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
     """Yield each plug with its board index and the ticks in which that board was present."""
-    modules: dict[int, str | None] = {}
-    waiting: dict[int, PlugTiming] = {}
-    present: dict[int, tuple[PlugTiming, int]] = {}
-    plug_at, never = partial(_plug_at, run, modules), range(run.end_tick, run.end_tick)
-    for tick, event in _plug_events(run):
-        if isinstance(event, Attach):
-            name = decode_module(event.module).name
-            waiting[event.board] = plug_at(tick, event.board)._replace(module=name)
-        elif isinstance(event, Refit) and event.link in waiting:
-            modules[event.link] = waiting[event.link].module
-        elif isinstance(event, ModuleRejection):
-            plug = waiting.pop(event.board, plug_at(tick, event.board))
-            yield event.board, plug._replace(rejected=event.text), never
-        elif isinstance(event, Plug | Unplug):
-            if event.board in waiting:  # The previously plugged board was never admitted.
-                yield event.board, waiting.pop(event.board), range(tick, tick)
-            if isinstance(event, Plug):
-                waiting[event.board] = plug_at(tick, event.board)
-        elif isinstance(event, Admission):
-            plug = waiting.pop(event.board, plug_at(tick, event.board))
-            present[event.board] = plug, tick
-        elif isinstance(event, AnyDeparture) and event.board in present:
-            plug, since = present.pop(event.board)
-            yield event.board, plug, range(since, tick)
-    yield from ((board, plug, never) for board, plug in waiting.items())
-    yield from ((i, plug, range(since, run.end_tick)) for i, (plug, since) in present.items())
+    for board, boots in enumerate(fault_history(run).boots):
+        attached = None  # A plug without a module repeats the last one.
+        for boot in boots:
+            command, result = boot.command, boot.result
+            module = decode_module(command.module).name if isinstance(command, Attach) else attached
+            rejected = result.text if isinstance(result, ModuleRejection) else None
+            attached = module if rejected is None else attached
+            # The times of a module that arrives during warm-up count from the release.
+            tick = max(boot.first_tick, 0) if board in run.scenario.sockets else boot.first_tick
+            plug = PlugTiming(run.joints[board], module, tick, rejected=rejected)
+            yield board, plug, _present_ticks(run, boot)
 
 
-def _plug_events(run: Trajectory) -> Iterator[tuple[int, Event]]:
-    """Yield the events, except plugs of occupied joints and the initial boards.
-
-    In realtime, a plug can follow an unplug before the previous board has departed.
-    """
-    occupied, abandoned = set[int](), abandoned_unplugs(run.scenario, run.events)
-    for position, (tick, event) in enumerate(run.events):
-        if position in abandoned:
-            continue
-        if isinstance(event, Admission):
-            occupied.add(event.board)
-            if is_initial_admission(tick, event) and event.board not in run.scenario.sockets:
-                continue
-        elif isinstance(event, Unplug | AnyDeparture):
-            occupied.discard(event.board)
-        if not (isinstance(event, Plug) and event.board in occupied):
-            yield tick, event
-
-
-def _plug_at(run: Trajectory, modules: dict[int, str | None], tick: int, board: int) -> PlugTiming:
-    """Start a timing. For a module that arrives during warm-up, it starts at the release."""
-    start_tick = max(tick, 0) if board in run.scenario.sockets else tick
-    return PlugTiming(run.joints[board], modules.get(board), start_tick)
+def _present_ticks(run: Trajectory, boot: Boot) -> range:
+    """Return the ticks with a boot's board. Without an admission, they are empty."""
+    if isinstance(boot.result, Admission):
+        has_left = boot.departure_tick < NEVER
+        return range(boot.end_tick, boot.departure_tick if has_left else run.end_tick)
+    tick = boot.end_tick if isinstance(boot.result, Plug | Unplug) else run.end_tick
+    return range(tick, tick)
 
 
 def _first_torque(run: Trajectory, board: int, ticks: range) -> int | None:

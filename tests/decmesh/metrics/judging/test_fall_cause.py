@@ -6,7 +6,7 @@ import pytest
 
 from decmesh.live.finished_runs import outcome_view
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.injected.fault_log import faults_in_range
+from decmesh.metrics.injected.fault_log import faults_in_range, listed_faults
 from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
 from decmesh.metrics.judging.verdicts import fall_verdicts
 from decmesh.metrics.posture.collapse import Collapse
@@ -113,5 +113,7 @@ def test_a_fall_in_the_follow_up_names_the_joint_without_a_board(tmp_path):
 def test_a_boot_is_no_time_in_which_the_board_was_unplugged():
     plugged = (2000, Departure(2, "unplugged")), (2300, Plug(2))
     starting, back = with_events(*plugged), with_events(*plugged, (2700, Admission(2, 2)))
-    assert descriptions(starting) == ["hip unplugged (2 s to 2.3 s, then starting)"]
+    assert descriptions(starting) == ["hip unplugged (2 s to 2.3 s)", "hip starting (from 2.3 s)"]
+    (outage,) = listed_faults(starting)
+    assert outage.describe(starting) == "hip unplugged (2 s to 2.3 s, then starting)"
     assert fall_cause(back).endswith("hip unplugged (2 s to 2.3 s, then starting until 2.7 s)")
