@@ -4,12 +4,15 @@ from pathlib import Path
 
 import pytest
 
+from decmesh.metrics.injected.fault_log import listed_faults
 from decmesh.metrics.judging.follow_up import StoredJudging, stored_judging
+from decmesh.recording.as_scenario import same_motion, saved_scenario
 from decmesh.recording.reading import read_recording
 from decmesh.recording.recorded_events import recorded_tables
 from decmesh.scenario.inverse_events import event_tables
 from decmesh.upgrade.follow_ups import upgrade_judging
 from decmesh.upgrade.link_faults import with_link_durations
+from tests.commands import decmesh
 
 STORED = Path(__file__).parent / "recordings"
 
@@ -45,3 +48,17 @@ def test_the_two_events_of_a_timed_link_fault_are_joined():
         {"at_s": 0.07, "do": "cut", "link": "knee-hip", "duration_s": 0.05}
     ]
     assert len(joined) == len(apart) - 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["1de145b/scripted-faults", "link-requests"])
+def test_the_timed_faults_of_a_script_are_listed_with_or_without_recorded_requests(name):
+    recording = read_recording(STORED / name)
+    assert [(f.first_tick, f.end_tick, f.name) for f in listed_faults(recording.trajectory)] == [
+        (0, 60, "all links: loss 10 %"),
+        (10, 30, "all links: loss 50 %"),
+        (40, 60, "knee-hip: delay 2 ms"),
+    ]
+    assert [table["duration_s"] for table in recorded_tables(recording, 60)["event"]] == [0.02, 0.1]
+    assert same_motion(saved_scenario(STORED / name), lambda _: None)
+    assert decmesh("replay", STORED / name).returncode == 0

@@ -18,7 +18,7 @@ from decmesh.recording.trajectory import simulated
 from module_agent.assembly import build_board
 from plant_server.session.control import Control
 from plant_server.session.watch import PlantWatch
-from protocol.robot.events import EventError, LinkCommand
+from protocol.robot.events import EventError, LinkCommand, LinkRequest
 from protocol.robot.scenario import ScenarioError, canonical
 from protocol.wire.control_requests import encode_control_request
 
@@ -212,7 +212,10 @@ def test_a_robot_moves_as_the_scenario(called_tick):
     robot.step(called_tick)
     robot.do("cut", link="leader", at_s=(250 - called_tick) / 1e3, duration_s=0.15)
     robot.step(600)
-    assert robot.fork().result().ticks.events == run_of([own, CUT]).events
+    run, expected = robot.fork().result().ticks, run_of([own, CUT])
+    executed = [entry for entry in run.events if not isinstance(entry[1], LinkRequest)]
+    assert executed == expected.events
+    assert listed_faults(run) == listed_faults(expected)
 
 
 def test_a_robot_without_a_leader_rejects_or_reports_the_event():

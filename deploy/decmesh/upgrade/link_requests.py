@@ -34,10 +34,12 @@ def with_link_requests(
     """Add the requests of a run's commands, and of those that were still `queued` at its end."""
     reader, upgraded = _InferringReader(scenario), list[TimedEvent]()
     for tick, event in events:
-        upgraded += ((tick, request) for request in reader.requests_of(tick, event))
+        # The command preceded the scenario's actions of its tick, so it was due before them.
+        upgraded += ((tick, request_for(new, tick - 1)) for new in reader.inferred(tick, event))
         upgraded.append((tick, event))
     for each in queued:
-        upgraded += ((events[-1][0], new) for new in reader.requests_of(each.tick, each.command))
+        actions = reader.inferred(each.tick, each.command)
+        upgraded += ((events[-1][0], request_for(new, each.tick)) for new in actions)
     return upgraded
 
 
@@ -49,12 +51,12 @@ class _InferringReader(ActionReader):
         self._open_ends: list[FaultEnd] = []
         self._inferred: list[LinkCommand] = []
 
-    def requests_of(self, tick: int, event: Event) -> list[LinkRequest]:
+    def inferred(self, tick: int, event: Event) -> list[LinkCommand]:
+        """Follow an event; return its action if the scenario does not have it."""
         self._inferred = []
         if isinstance(event, LinkCommand):
             self.follow(tick, event)
-        # The command preceded the scenario's actions of its tick, so it was due before them.
-        return [request_for(action, tick - 1) for action in self._inferred]
+        return self._inferred
 
     @override
     def _unexplained_action(self, command: LinkCommand, values: Values) -> LinkCommand | None:

@@ -24,6 +24,7 @@ from decmesh.metrics.injected.faults import (
 from decmesh.metrics.injected.history import fault_history
 from decmesh.metrics.injected.intervals import Interval, split
 from decmesh.metrics.injected.merged_faults import merged_faults
+from decmesh.metrics.injected.requested_links import LinkInterval
 from decmesh.recording.changing_body import used_joints
 from decmesh.recording.time_range import EXCERPT
 from decmesh.recording.trajectory import Trajectory
@@ -122,12 +123,14 @@ def _trace_spans(run: Trajectory) -> Iterator[Span]:
     yield from (_span(each.fault) for each in faulty_traces(run))
     for pairs, samples in fault_history(run).links.requests.samples.items():
         within = (each for each in samples if each.first_tick < run.end_tick)
-        for is_poor, group in groupby(
-            within, lambda s: any(s.values.values()) > (s.values["loss"] == 1)
-        ):
-            if is_poor and (poor := list(group)):
-                ticks = poor[0].first_tick, min(poor[-1].end_tick, run.end_tick)
-                yield Span(links_text(run, pairs), *ticks, SpanKind.FAULTS, TRACE)
+        for poor in (list(group) for is_poor, group in groupby(within, _is_poor) if is_poor):
+            ticks = poor[0].first_tick, min(poor[-1].end_tick, run.end_tick)
+            yield Span(links_text(run, pairs), *ticks, SpanKind.FAULTS, TRACE)
+
+
+def _is_poor(sample: LinkInterval) -> bool:
+    """Return whether a sample delays or loses frames without being part of an outage."""
+    return any(sample.values.values()) and sample.values["loss"] < 1.0
 
 
 def _in_free_lanes(spans: Iterable[Span]) -> Iterator[Span]:

@@ -19,13 +19,8 @@ from protocol.robot.structure import all_pairs
 
 SEPARATE_MAX = 2
 """Up to this many links are easier to read by name than as all links with exceptions."""
-
-
-class MergedFault(NamedTuple):
-    """A displayed fault, and the intervals that it stands for."""
-
-    fault: Fault
-    parts: Sequence[Fault]
+_Entry = tuple[Fault, Sequence[Fault]]
+"""A displayed fault, and the intervals that it stands for."""
 
 
 class _BoardCables(NamedTuple):
@@ -35,7 +30,7 @@ class _BoardCables(NamedTuple):
 
 def merged_faults(
     run: Trajectory, faults: Iterable[Fault], *, same_end: bool = False
-) -> Iterator[MergedFault]:
+) -> Iterator[_Entry]:
     """Merge equal faults that began together on most links; with `same_end`, also ended together.
 
     Without `same_end`, also merge the cables of a board. All other faults remain in their order.
@@ -45,17 +40,17 @@ def merged_faults(
         if fault.pairs:
             end_tick = fault.end_tick if same_end else None
             groups[fault.first_tick, end_tick, fault.effect_text].append(index)
-    entries = {index: MergedFault(fault, [fault]) for index, fault in enumerate(listed)}
+    entries: dict[int, _Entry] = {index: (fault, [fault]) for index, fault in enumerate(listed)}
     for first, *others in groups.values():
         parts = [listed[index] for index in (first, *others)]
         if others and (whole := _joined(run, parts)):
-            entries[first] = MergedFault(whole, parts)
+            entries[first] = whole, parts
             for index in others:
                 del entries[index]
     return iter(entries.values()) if same_end else _by_board(run, list(entries.values()))
 
 
-def _by_board(run: Trajectory, entries: Sequence[MergedFault]) -> Iterator[MergedFault]:
+def _by_board(run: Trajectory, entries: Sequence[_Entry]) -> Iterator[_Entry]:
     """Merge equal faults that reached all cables of a board in the order of one command."""
     unused = {
         (fault.first_tick, frozenset(fault.pairs), fault.effect_text): fault
@@ -65,15 +60,15 @@ def _by_board(run: Trajectory, entries: Sequence[MergedFault]) -> Iterator[Merge
     commands = defaultdict[frozenset[Pair], list[_BoardCables]](list)
     for command in _board_targets(run):
         commands[command.cables[0]].append(command)
-    merged: dict[Fault, MergedFault | None] = {}
+    merged: dict[Fault, _Entry | None] = {}
     for tick, pairs, effect in sorted(unused, key=itemgetter(0)):
         for name, cables in commands[pairs]:
             keys = [(tick + offset, cable, effect) for offset, cable in enumerate(cables)]
             if all(key in unused for key in keys):
                 parts = [unused.pop(key) for key in keys]
                 merged |= dict.fromkeys(parts)
-                merged[parts[0]] = MergedFault(_whole(name, parts, len(parts) - 1), parts)
-    return filter(None, (merged.get(entry.fault, entry) for entry in entries))
+                merged[parts[0]] = _whole(name, parts, len(parts) - 1), parts
+    return filter(None, (merged.get(fault, (fault, parts)) for fault, parts in entries))
 
 
 def _board_targets(run: Trajectory) -> Iterator[_BoardCables]:

@@ -119,13 +119,19 @@ class RequestedLinks:
             interval.lag_ticks = max(tick - interval.end_tick, 0)
 
     def intervals(self, pair: Pair) -> Iterator[tuple[int, int, LinkParameters, int]]:
-        """Yield the first tick, the end tick, the parameters and the lag of a link's faults."""
-        alike = defaultdict[tuple[int, int, int], dict[str, float]](dict)
+        """Yield the first tick, the end tick, the parameters and the lag of a link's faults.
+
+        Faults of different parameters with the same ticks are combined.
+        """
+        alike = defaultdict[tuple[int, int, int], list[dict[str, float]]](list)
         for each in self._faults[pair]:
-            values = alike[each.first_tick, each.end_tick, each.lag_ticks]
-            values |= {name: max(new, values.get(name, new)) for name, new in each.values.items()}
-        for (first, end, lag), values in alike.items():
-            yield first, end, PERFECT._replace(**values), lag
+            groups = alike[each.first_tick, each.end_tick, each.lag_ticks]
+            if groups and groups[-1].keys().isdisjoint(each.values):
+                groups[-1] |= each.values
+            else:
+                groups.append(dict(each.values))
+        for (first, end, lag), groups in alike.items():
+            yield from ((first, end, PERFECT._replace(**values), lag) for values in groups)
 
     def requested(self, pair: Pair, tick: int = NEVER) -> LinkParameters:
         """Return the parameters that faults give to a link in a tick; by default, the latest."""

@@ -50,14 +50,13 @@ def test_spans_of_a_lane_are_disjoint_and_within_the_run(name: str) -> None:
         assert all(earlier.end_tick <= later.first_tick for earlier, later in pairwise(spans))
 
 
-def test_initial_link_faults_resume_after_a_cut() -> None:
-    spans = lanes(run("storm"))["knee-hip"]
+def test_a_cut_does_not_interrupt_the_initial_link_faults() -> None:
+    by_lane = lanes(run("storm"))
+    spans = [*by_lane["all links"], *by_lane["knee-hip"]]
     assert [(span.first_tick, span.end_tick, span.kind) for span in spans] == [
-        (0, 800, SpanKind.FAULTS),
+        (0, 10_000, SpanKind.FAULTS),
         (800, 1000, SpanKind.CUT),
-        (1000, 10_000, SpanKind.FAULTS),
     ]
-    assert spans[0].label == spans[2].label
     assert "loss 10 %" in spans[0].label
     assert "delay 1 ms" in spans[0].label
 
@@ -129,10 +128,8 @@ def test_healing_ends_all_link_fault_spans() -> None:
     ]
     spans = timeline(replace(trajectory, events=events))
     assert [(span.lane, span.first_tick, span.end_tick, span.label) for span in spans] == [
-        ("ankle → knee", 100, 200, "loss 50 %"),
-        ("ankle → knee", 200, 300, "loss 50 %, delay 3 ms"),
-        ("knee → ankle", 200, 300, "delay 3 ms"),
-        ("knee-hip", 200, 300, "delay 3 ms"),
+        ("all links", 200, 300, "delay 3 ms"),
+        ("ankle → knee", 100, 300, "loss 50 %"),
     ]
 
 
