@@ -16,9 +16,8 @@ from decmesh.recording.source import INVALID
 from decmesh.text.fault_rows import Recovery
 from plant_server.process.changes import Changes
 from protocol.robot.event_text import EventFormatter, ProblemEvent
-from protocol.robot.events import Admission, Event, LinkCommand, Plug, is_unlisted
+from protocol.robot.events import Event, LinkCommand, is_unlisted
 from protocol.robot.link_traces import LinkTraces
-from protocol.robot.modules import Attach
 
 EVENTS_KEPT = 5000
 """Of a running robot; the page keeps as many."""
@@ -44,12 +43,9 @@ class EventViews:
         for tick, group in groupby(events, itemgetter(0)):
             listed = [event for _, event in group if self._is_listed(tick, event)]
             briefs = {id(event): text for event, text in self._changes.lines(listed)}
-            admitted = {event.board for event in listed if isinstance(event, Admission)}
             for event in listed:
                 kind = PROBLEM if isinstance(event, ProblemEvent) else EVENT
-                # A recovery counts from the plug, so a board that boots needs both lines.
-                boots = isinstance(event, Plug | Attach) and event.board not in admitted
-                brief = None if boots else briefs.get(id(event), "")
+                brief = briefs.get(id(event), "")
                 yield EventView(tick, self._formatter.event(event), kind, brief=brief)
 
     def _is_listed(self, tick: int, event: Event) -> bool:
