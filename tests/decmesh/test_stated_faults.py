@@ -279,3 +279,18 @@ def test_the_result_and_the_saved_file_have_the_requested_faults(robot, seed, tm
     assert again.ticks.state_sha256 == result.ticks.state_sha256
     if plan.trace:  # Otherwise the file has the commands, in which overlapping faults are merged.
         check_faults(plan, again)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(SEEDS // 2))
+def test_overlapping_losses_of_one_link_interrupt_only_earlier_and_worse_ones(seed):
+    rng = Random(seed)
+    slots = rng.sample(range(SLOT_TICKS, END_TICK, SLOT_TICKS), 10)
+    values = rng.sample([10, 20, 30, 40, 60], 5)
+    spans = sorted(map(sorted, zip(slots[::2], slots[1::2], strict=True)))
+    requests = [
+        Request("loss", value, "knee-hip", *span, rng.random() < 0.5)
+        for value, span in zip(values, spans, strict=True)
+    ]
+    plan = Plan("paper", seed, [], requests)
+    check_faults(plan, run(plan))

@@ -2,15 +2,16 @@
 
 Rule 1: a fault lasts from its action until its end, a heal or a permanent change of its parameter.
 Rule 2: a trace or a worse fault does not interrupt it. A later, milder one does, because the
-        latest fault applies (`link_stack`).
+        latest fault applies (`link_stack`). It resumes when the last such fault has ended.
 Rule 3: the three parameters of bursts count as one. Each change of them starts a new interval.
 Rule 4: samples and outages have the ticks of their trace, even if their commands had to wait.
 """
 
-from bisect import bisect, insort
+from bisect import bisect
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from math import inf
 from operator import attrgetter, itemgetter
 
 from decmesh.metrics.injected.intervals import NEVER
@@ -40,39 +41,51 @@ class _ActiveFaults:
     """The faults of one parameter of one link that have not ended."""
 
     def __init__(self) -> None:
-        self._is_protected: dict[_Key, bool] = {}
-        self._sorted: list[_Key] = []
-        self._value = 0.0
+        self._protected = set[_Key]()
+        self._plain: list[_Key] = []
+        """The others, by their start."""
+        self._holding: list[_Key] = []
+        """Those among them that no later, milder one interrupts. So their values ascend."""
 
-    def apply(self, action: LinkCommand, name: str, value: float) -> Iterator[tuple[_Key, bool]]:
-        """Yield the faults that an action may affect, and whether each holds at the new `value`."""
-        affected = self._remove(action, name) + self._add(action, name)
-        bounds = sorted(bisect(self._sorted, each, key=_FIRST) for each in (self._value, value))
-        self._value = value
-        for key in (*affected, *self._sorted[slice(*bounds)]):
-            yield key, key in self._is_protected and 0.0 < key[0] <= value
-
-    def _remove(self, action: LinkCommand, name: str) -> list[_Key]:
-        ended: list[_Key] = []
+    def apply(self, action: LinkCommand, name: str) -> Iterator[tuple[_Key, bool]]:
+        """Yield the faults that an action may affect, and whether each holds afterwards."""
+        holds: dict[_Key, bool] = {}
         if isinstance(action, FaultEnd):
-            key = action.changes[name], action.number
-            ended = [key] if key in self._is_protected else []
-        elif not isinstance(action, FaultStart):
-            ended = [key for key, is_protected in self._is_protected.items() if not is_protected]
-        for key in ended:
-            del self._is_protected[key], self._sorted[bisect(self._sorted, key) - 1]
-        return ended
+            holds = self._end((action.changes[name], action.number))
+        elif isinstance(action, FaultStart) and action.protected:
+            self._protected.add(key := (action.changes[name], action.number))
+            holds = {key: True}
+        elif isinstance(action, FaultStart):
+            holds = self._start((action.changes[name], action.number))
+        else:  # A heal or a permanent change.
+            holds, self._plain, self._holding = dict.fromkeys(self._holding, False), [], []
+            if isinstance(action, LinkChange):
+                holds |= self._start((action.changes[name], PERMANENT))
+        for key, is_holding in holds.items():
+            yield key, key[0] > 0.0 and (is_holding or key in self._protected)
 
-    def _add(self, action: LinkCommand, name: str) -> list[_Key]:
-        if isinstance(action, FaultEnd) or not isinstance(action, LinkChange):
-            return []
-        number, protected = PERMANENT, False
-        if isinstance(action, FaultStart):
-            number, protected = action.number, action.protected
-        if (key := (action.changes[name], number)) not in self._is_protected:
-            insort(self._sorted, key)
-        self._is_protected[key] = protected or self._is_protected.get(key, False)
-        return [key]
+    def _start(self, key: _Key) -> dict[_Key, bool]:
+        place = bisect(self._holding, key[0], key=_FIRST)
+        holds = dict.fromkeys(self._holding[place:], False) | {key: True}
+        self._holding[place:] = [key]
+        self._plain.append(key)
+        return holds
+
+    def _end(self, key: _Key) -> dict[_Key, bool]:
+        self._protected.discard(key)
+        resumed: list[_Key] = []
+        if key in self._holding:  # It has interrupted all since the previous one that holds.
+            place = self._holding.index(key)
+            first = self._plain.index(self._holding[place - 1]) + 1 if place else 0
+            mildest = self._holding[place + 1][0] if key != self._holding[-1] else inf
+            for each in reversed(self._plain[first : self._plain.index(key)]):
+                if each[0] <= mildest:
+                    mildest = each[0]
+                    resumed.insert(0, each)
+            self._holding[place : place + 1] = resumed
+        if key in self._plain:
+            self._plain.remove(key)
+        return {key: False} | dict.fromkeys(resumed, True)
 
 
 class RequestedLinks:
@@ -110,7 +123,7 @@ class RequestedLinks:
             self._states[pair].append((tick, link))
             self._update_bursts(tick, pair, link)
             for name in (name for name in names if name not in BURSTS):
-                for key, holds in self._active[pair, name].apply(action, name, getattr(link, name)):
+                for key, holds in self._active[pair, name].apply(action, name):
                     self._update_fault(tick, (pair, name, key), holds=holds)
 
     def note_command(self, tick: int) -> None:

@@ -68,10 +68,9 @@ def holding(actions):
         if not action.number:
             active = [each for each in active if each.protected]
         active += [action] if action.changes else []
-    plain = [each for each in active if not each.protected]
-    applying = [*plain[-1:], *(each for each in active if each.protected)]
-    worst = max((each.changes["loss"] for each in applying), default=0.0)
-    return {each.changes["loss"] for each in active if 0.0 < each.changes["loss"] <= worst}
+    plain = [each.changes["loss"] for each in active if not each.protected]
+    uninterrupted = {loss for place, loss in enumerate(plain) if loss == min(plain[place:])}
+    return (uninterrupted | {each.changes["loss"] for each in active if each.protected}) - {0.0}
 
 
 @pytest.mark.parametrize("seed", range(20))
