@@ -49,6 +49,11 @@ def run_settings(recording: Recording, link_tables: list[Table] | None) -> Setti
     """
     scenario = recording.trajectory.scenario
     scenario = replace(scenario, failsafe=Origin(recording.facts).failsafe(scenario, 0))
+    return scenario_settings(scenario, link_tables)
+
+
+def scenario_settings(scenario: Scenario, link_tables: list[Table] | None) -> Settings:
+    """Return `run_settings` for a scenario with its own rules."""
     tables = with_recorded_rules(scenario_tables(scenario), scenario)
     joints = [board["joint"] for board in tables["board"]]
     return {
