@@ -24,10 +24,10 @@ from decmesh.metrics.measures.record import Needs
 from decmesh.metrics.network import leaderless
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
-from decmesh.scenario.requirements import with_requirements
+from decmesh.scenario.requirements import required_measures, with_requirements
 from decmesh.studies.study.requirements import row_results
 from decmesh.studies.study.run import SCENARIO_RUNS
-from decmesh.studies.study.task import StudyGate, StudyTask, run_task
+from decmesh.studies.study.task import FURTHER, StudyGate, StudyTask, run_task
 from decmesh.tolerance.plans.claims import parse_claim
 from decmesh.tolerance.plans.faults import Fault, Plan
 from decmesh.tolerance.searches.claim_spaces import claim_space
@@ -106,7 +106,8 @@ def agreed_results(name, settings, texts):
     stated = with_requirements(plain, texts)
     run = simulated(stated)
     results = RunAnalysis(run, follow_up=FollowUpPolicy.TEST).requirements
-    task = StudyTask(0, stated, further=True, options=StudyGate(strict=True))
+    repeated = tuple(name for name in required_measures(stated) if name in FURTHER)
+    task = StudyTask(0, stated, measured=repeated, options=StudyGate(strict=True))
     entry = json.loads(json.dumps(SCENARIO_RUNS.encode(run_task(task._replace(scenario=plain)))))
     for command, found in {
         "study": row_results(texts, run_task(task)),
@@ -130,8 +131,8 @@ def test_all_commands_agree_on_every_measure(needs, fault, seed):
     side = "left_" if needs is Needs.TWO_LEGS else ""
     events = ", ".join(f"{{{timing}, {each.format(side)}}}" for each in FAULTS[fault])
     settings += [*SHORT, f"run.seed={seed}", f"event=[{events}]"]
-    values = api_result(name, settings).measures
-    assert values.keys() >= set(names_needing(needs))
+    measures = api_result(name, settings).measures
+    values = {measure: measures[measure] for measure in (*measures, *names_needing(needs))}
     texts = [
         f"{measure} {random.choice(OPERATORS)} {float(value) if value and isfinite(value) else 0}"
         for measure, value in values.items()
@@ -194,7 +195,7 @@ def test_the_follow_up_counts_only_against_the_leg_that_it_concerns():
 def test_a_study_that_allowed_a_late_fault_follows_it_for_a_later_requirement():
     settings = [*SHORT, 'event=[{at_s=0.199, do="loss", loss=0.5}]']
     options = StudyGate(allow=("late-fault",))
-    task = StudyTask(0, load("paper", settings), further=False, options=options)
+    task = StudyTask(0, load("paper", settings), options=options)
     gated = task._replace(scenario=load("paper", [*settings, requiring(["overlap_ms == 0"])]))
     rows = SCENARIO_RUNS.decode(gated, SCENARIO_RUNS.encode(run_task(task))), run_task(gated)
     (stored,), (new,) = (row_results(gated.scenario.requirements, row) for row in rows)

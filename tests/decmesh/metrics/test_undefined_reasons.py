@@ -13,7 +13,7 @@ from decmesh.metrics.measures.table import MEASURES
 from decmesh.metrics.measures.values import outcome, worse_outcome
 from decmesh.scenario.load import load
 from decmesh.studies.study.requirements import REQUIREMENTS, row_results, undefined_notes
-from decmesh.studies.study.task import StudyTask, failure_row, run_task
+from decmesh.studies.study.task import FURTHER, StudyTask, failure_row, run_task
 from tests.decmesh import recordings
 
 PUSH = 'event=[{at_s=0.01, do="push", segment="trunk", force_n=3000, duration_s=0.3}]'
@@ -49,7 +49,7 @@ def test_every_formula_returns_a_number_or_a_reason(case):
 def test_a_run_and_a_study_give_the_same_reason_for_every_measure(case):
     run, scenario = analysis(*LACKING[case]), load("paper", list(LACKING[case]))
     texts = [f"{name} <= 1" for name in measure_names(scenario)]
-    row = run_task(StudyTask(0, scenario, further=True, follows=False))
+    row = run_task(StudyTask(0, scenario, measured=FURTHER, follows=False))
     pairs = zip(requirement_results(run, texts), row_results(texts, row), strict=True)
     undefined = [(own, stored) for own, stored in pairs if None in (own.value, stored.value)]
     assert undefined
@@ -101,7 +101,7 @@ def test_a_reason_that_concerns_one_leg_names_it():
 
 def test_a_study_notes_only_the_measures_that_it_shows_or_requires():
     scenario = load("paper", list(LACKING["no elections"]))
-    row = run_task(StudyTask(0, scenario, further=False, follows=False))
+    row = run_task(StudyTask(0, scenario, follows=False))
     row[REQUIREMENTS] = row_results(["agreed >= 1"], row)
     notes = undefined_notes([row], ["standing_deg", "energy_j"])
     assert [note.split()[0] for note in notes] == ["standing_deg", "agreed"]

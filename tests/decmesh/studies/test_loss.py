@@ -34,7 +34,7 @@ def rows(tmp_path_factory: pytest.TempPathFactory) -> list[Row]:
             ["run.duration_s=0.3"],
             Sweep(SCENARIO_RUNS, journal, SerialPool()),
             seeds=2,
-            further=True,
+            measured=["astray_deg"],
         )
         return study.run(points(("0", "0.5"), ("2", "8")))
 

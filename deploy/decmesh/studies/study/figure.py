@@ -85,7 +85,7 @@ MARKS = {
     FALLEN: "includes a fall",
     LOWER_BOUND: "lower bound",
     MISSED_OUTAGE: "outage missed",
-    INFINITE: "infinite, because elections failed",
+    INFINITE: "infinite: failed elections, or never calm",
     HIDDEN_VIOLATION: "violates the requirement, which also counts the follow-up",
 }
 

@@ -24,7 +24,7 @@ RANKS = {"p50": 0.5, "p99": 0.99, "max": 1.0}
 )
 def test_every_output_has_the_value_over_all_epochs(faults):
     scenario = load("paper", [f"run.duration_s={EPOCHS / 10}", *faults])
-    run, row = RunAnalysis(simulated(scenario)), run_task(StudyTask(0, scenario, further=False))
+    run, row = RunAnalysis(simulated(scenario)), run_task(StudyTask(0, scenario))
     times_ms = sorted(run.latency.agreement_ms[np.isfinite(run.latency.agreement_ms)])
     assert (len(times_ms) == EPOCHS) == (not faults)
     ranked_ms = times_ms + [inf] * (EPOCHS - len(times_ms))
