@@ -8,21 +8,31 @@ from decmesh.metrics.judging.requirements import (
     needs_processes,
     required_value,
 )
-from decmesh.metrics.measures.names import measure_names, measure_of, wall_measure_names
-from decmesh.metrics.measures.record import Kind
+from decmesh.metrics.measures.names import (
+    measure_names,
+    measure_of,
+    names_needing,
+    wall_measure_names,
+)
+from decmesh.metrics.measures.record import Kind, Needs
 from decmesh.metrics.measures.signals import is_signal_measure, recorded_measures, undefined_reason
 from decmesh.scenario.joint_terms import is_joint_measure
 
 
 class Measures(Mapping[str, float | None]):
-    """The values that requirements see. Each is computed on first access."""
+    """The values that requirements see. Each is computed on first access.
+
+    Two groups are available only by name, and an iteration omits them: a joint's measures, which
+    exist for any window, and those that would start a second simulation.
+    """
 
     def __init__(self, run: RunAnalysis) -> None:
         self._run = run
         self._values: dict[str, float | None] = {}
         self._wall_names = wall_measure_names(run.trajectory.scenario)
         names = measure_names(run.trajectory.scenario) + self._wall_names
-        self._names = [name for name in dict.fromkeys(names) if self._obstacle(name) is None]
+        listed = (name for name in dict.fromkeys(names) if not _is_unlisted(name))
+        self._names = [name for name in listed if self._obstacle(name) is None]
         self._names += recorded_measures(run.trajectory)
 
     def __getitem__(self, name: str) -> float | None:
@@ -34,9 +44,9 @@ class Measures(Mapping[str, float | None]):
         return self._values[name]
 
     def __contains__(self, name: object) -> bool:
-        """A joint's measures exist for any window, so an iteration omits them."""
-        is_of_joint = isinstance(name, str) and is_joint_measure(name)
-        return name in self._names or (is_of_joint and self._obstacle(str(name)) is None)
+        if isinstance(name, str) and _is_unlisted(name):
+            return self._obstacle(name) is None
+        return name in self._names
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._names)
@@ -57,3 +67,7 @@ class Measures(Mapping[str, float | None]):
         except ValueError as error:
             return str(error).removeprefix(f"{text!r}: ")
         return undefined_reason(self._run.trajectory, name) if is_signal_measure(name) else None
+
+
+def _is_unlisted(name: str) -> bool:
+    return is_joint_measure(name) or name in names_needing(Needs.SECOND_RUN)

@@ -23,12 +23,14 @@ def test_measures_equal_the_values_of_requirements(name: str, tmp_path: Path) ->
         texts = [f"{measure} >= 0" for measure in names[start : start + REQUIREMENTS_MAX]]
         result = decmesh.run(scenario, set={"require": texts})
         required |= {one.measure: one.value for one in result.requirements}
-    assert dict(result.measures) == required
+    assert {name: result.measures[name] for name in required} == required
+    assert required.keys() ^ set(result.measures) == {"astray_deg", "calm_s"}
     assert required["latency_max_ms"] == inf
     assert 300 < required["leader_max_ms"] < inf, "the follow-up finds the next leader"
     assert required["standing_deg"] is None
     result.save(tmp_path / "run")
-    assert dict(decmesh.load(tmp_path / "run").measures) == required
+    loaded = decmesh.load(tmp_path / "run").measures
+    assert {name: loaded[name] for name in required} == required
 
 
 def test_an_unavailable_measure_gets_advice() -> None:

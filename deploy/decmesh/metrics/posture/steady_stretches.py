@@ -10,6 +10,7 @@ from math import inf
 from typing import NamedTuple
 
 from decmesh.metrics.injected.faults import DEAD, link_faults
+from decmesh.recording.event_range import EventRange
 from decmesh.recording.trajectory import Trajectory
 from protocol.robot.event_properties import properties_of
 from protocol.robot.events import (
@@ -50,6 +51,13 @@ def steady_stretches(run: Trajectory) -> Iterator[SteadyStretch]:
 
 def disturbance_times_s(run: Trajectory) -> list[float]:
     """Return the start of a run, the times at which its inputs change, and its end."""
+    start_s, end_s = run.start_tick * run.tick_s, run.end_tick * run.tick_s
+    cuts_s = (cut_s for cut_s in change_times_s(run) if start_s < cut_s < end_s)
+    return [start_s, *sorted(cuts_s), end_s]
+
+
+def change_times_s(run: EventRange) -> set[float]:
+    """Return the times at which events change the inputs. A disturbance may end after the run."""
     cuts_s = {at_s + stimulus.duration_s for at_s, stimulus in stimuli(run)}
     # A follow-up has no link schedule, so only its keys show that a command is a trace's step.
     has_steps = any(has_trace_keys(event) for _, event in run.events)
@@ -60,18 +68,17 @@ def disturbance_times_s(run: Trajectory) -> list[float]:
             cuts_s.add(time_s)
         if ticks := properties_of(event).ticks:
             cuts_s.add(time_s + ticks * run.tick_s)
-    start_s, end_s = run.start_tick * run.tick_s, run.end_tick * run.tick_s
-    return [start_s, *sorted(cut_s for cut_s in cuts_s if start_s < cut_s < end_s), end_s]
+    return cuts_s
 
 
-def stimuli(run: Trajectory) -> Iterator[tuple[float, Stimulus]]:
+def stimuli(run: EventRange) -> Iterator[tuple[float, Stimulus]]:
     """Yield each stimulus with the time of its start."""
     for tick, event in run.events:
         if (stimulus := properties_of(event).stimulus) is not None:
             yield max(tick, 0) * run.tick_s, stimulus
 
 
-def _outage_ticks(run: Trajectory) -> set[int]:
+def _outage_ticks(run: EventRange) -> set[int]:
     """Return the ticks in which the loss or delay of a link begins, changes or ends an outage."""
     delay_ticks = min(run.scenario.boards[i].lumped_delay_ticks for i in run.scenario.built_in)
 
