@@ -1,4 +1,4 @@
-"""A grid of panels with one legend above it and notes below it.
+"""A grid of panels with one legend above it.
 
 The layout is computed in inches from the texts, so the panels have their final size at once.
 """
@@ -18,7 +18,7 @@ LEFT_IN, RIGHT_IN, COLUMN_GAP_IN, ROW_GAP_IN = 0.72, 0.12, 0.2, 0.16
 COLUMN_IN_MIN, ROW_IN, ROWS_IN_MIN = 1.2, 1.2, 2.2
 SIZE_IN_MAX = 60.0
 LINE_IN = 0.145
-"""The height of a line of the legend, a title or the notes."""
+"""The height of a line of the legend or a title."""
 AXIS_IN, PAD_IN = 0.42, 0.06
 WRAPPED_COLUMNS, WRAPPED_ROW_IN, LABELLED_GAP_IN = 3, 1.45, 0.68
 """The layout of `wrapped_grid`, in which each panel has its own y axis."""
@@ -28,7 +28,6 @@ def panel_grid(
     titles: Sequence[str],
     labels: Sequence[str],
     legend: Mapping[str, Artist],
-    notes: Sequence[str],
     *,
     row_in: float = ROW_IN,
 ) -> tuple[Figure, list[list[Axes]]]:
@@ -44,7 +43,7 @@ def panel_grid(
     column_in = (figure_in - margins_in) / len(titles)
     headings = [wrapped(title, 1.15 * title_size, column_in) for title in titles]  # Bold is wider.
     row_in = max(row_in, ROWS_IN_MIN / len(labels))
-    figure = _framed_figure(figure_in, len(labels), row_in, headings, legend, notes)
+    figure = _framed_figure(figure_in, len(labels), row_in, headings, legend)
     figure.subplots_adjust(wspace=COLUMN_GAP_IN / column_in)
     panels = figure.subplots(len(labels), len(titles), sharex="col", sharey="row", squeeze=False)
     for axes, heading in zip(panels[0], headings, strict=True):
@@ -56,7 +55,7 @@ def panel_grid(
 
 
 def wrapped_grid(
-    titles: Sequence[str], labels: Sequence[str], legend: Mapping[str, Artist], notes: Sequence[str]
+    titles: Sequence[str], labels: Sequence[str], legend: Mapping[str, Artist]
 ) -> tuple[Figure, list[list[Axes]]]:
     """As `panel_grid` for one title, but with the panels in full rows of `WRAPPED_COLUMNS`."""
     (title,), (rows, left_over) = titles, divmod(len(labels), WRAPPED_COLUMNS)
@@ -64,7 +63,7 @@ def wrapped_grid(
     text_in = WIDTH_IN - LEFT_IN - RIGHT_IN
     column_in = (text_in - LABELLED_GAP_IN * (WRAPPED_COLUMNS - 1)) / WRAPPED_COLUMNS
     heading = wrapped(title, 1.15 * rcParams["axes.titlesize"], text_in)
-    figure = _framed_figure(WIDTH_IN, rows, WRAPPED_ROW_IN, [heading], legend, notes)
+    figure = _framed_figure(WIDTH_IN, rows, WRAPPED_ROW_IN, [heading], legend)
     figure.subplots_adjust(wspace=LABELLED_GAP_IN / column_in)
     panels = figure.subplots(rows, WRAPPED_COLUMNS, sharex="all", squeeze=False)
     panels[0, 0].set_title(heading, loc="left", weight="bold")
@@ -86,23 +85,20 @@ def _framed_figure(
     row_in: float,
     headings: Sequence[str],
     legend: Mapping[str, Artist],
-    notes: Sequence[str],
 ) -> Figure:
-    """Return a figure with its legend and notes, and with room for the rows and their headings."""
+    """Return a figure with its legend, and with room for the rows and their headings."""
     text_in = figure_in - LEFT_IN - RIGHT_IN
-    note = "\n".join(wrapped(text, rcParams["font.size"], text_in) for text in notes)
     columns = legend_columns(list(legend), rcParams["legend.fontsize"], text_in)
     lines_above = legend_rows(list(legend), columns) + max(h.count("\n") + 1 for h in headings)
     above_in = LINE_IN * lines_above + 3 * PAD_IN
-    below_in = AXIS_IN + LINE_IN * len(note.splitlines())
-    height_in = above_in + (row_in + ROW_GAP_IN) * rows - ROW_GAP_IN + below_in
+    height_in = above_in + (row_in + ROW_GAP_IN) * rows - ROW_GAP_IN + AXIS_IN
 
     figure = Figure(figsize=(figure_in, height_in), dpi=DOTS_PER_INCH)
     left = LEFT_IN / figure_in
     figure.subplots_adjust(
         left=left,
         right=1.0 - RIGHT_IN / figure_in,
-        bottom=below_in / height_in,
+        bottom=AXIS_IN / height_in,
         top=1.0 - above_in / height_in,
         hspace=ROW_GAP_IN / row_in,
     )
@@ -118,5 +114,4 @@ def _framed_figure(
         columnspacing=1.2,
         handletextpad=0.5,
     )
-    figure.text(left, PAD_IN / height_in, note, va="bottom")
     return figure

@@ -18,6 +18,7 @@ from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.consensus.theory import several_enabled
 from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
+from decmesh.studies.figure_files import set_caption
 from decmesh.studies.loss import LOSS, LOSSES, ROUNDS
 from decmesh.studies.study.groups import MeasureSpread, StudyGroup
 from decmesh.studies.study.table import mark_legend, marks
@@ -30,6 +31,7 @@ CLOSED_FORMS = (
 """Label, dashes, and whether maximum and runner-up sit at the two ends."""
 STANDING_LABEL = f"filled: from upright, after {STANDING_FROM_S:g} s"
 DEVIATION_LABEL = "hollow: from the loss-free run"
+CAPTION = "Markers: mean over the seeds. Bars in B: their range. Thin lines in A: theory."
 
 
 def loss_drawing(groups: Sequence[StudyGroup]) -> Figure:
@@ -43,8 +45,7 @@ def loss_drawing(groups: Sequence[StudyGroup]) -> Figure:
     draw_balance(figure.add_subplot(grid[0, 1]), groups)
     if falls:
         draw_falls(figure.add_subplot(grid[1, :]), groups)
-    if any(group.complete < group.runs for group in groups):
-        figure.text(0.075, 0.005, "   ".join(mark_legend(groups)), color=INK, size=6.5)
+    set_caption(figure, CAPTION, *mark_legend(groups))
     for axes in figure.axes:
         last = float(LOSSES[-1])
         axes.set(xlabel="Frame loss on every link", xlim=(-0.015, last + 0.015))

@@ -18,6 +18,7 @@ from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend, legend_entries
 from decmesh.plots.text_size import legend_columns, legend_rows
 from decmesh.studies.election_period.run import PERIOD, variables
+from decmesh.studies.figure_files import set_caption
 from decmesh.studies.study.task import Row
 from plant_server.session.record import COMPLETE
 
@@ -68,6 +69,7 @@ def te_drawing(rows: Sequence[Row], default_s: float) -> Figure:
     for axes in panels:
         _period_axis(axes, rows, default_s)
     _draw_legend(figure, panels[0], default_s)
+    set_caption(figure, "Step response and energy by election period, with one run per point.")
     return figure
 
 

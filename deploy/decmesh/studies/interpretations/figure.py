@@ -17,6 +17,7 @@ from decmesh.metrics.summary import Summary
 from decmesh.plots.drawing import INK, PALE, SEGMENT_COLOURS
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
+from decmesh.studies.figure_files import set_caption
 from decmesh.studies.interpretations.run import InterpretationResult
 from decmesh.studies.interpretations.score import ENERGIES, FIGURES, SHAPE
 from decmesh.text.table_ii import PAPER
@@ -62,6 +63,7 @@ def interpretations_drawing(results: Sequence[InterpretationResult]) -> Figure:
     for axes in (met, energy, area):
         axes.tick_params(axis="y", length=0.0)
     _draw_legend(figure)
+    set_caption(figure, "Each row is the best fit of one interpretation of the paper.")
     return figure
 
 

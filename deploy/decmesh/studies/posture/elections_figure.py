@@ -11,11 +11,12 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import FixedLocator, FuncFormatter, NullLocator
 
-from decmesh.plots.drawing import INK, PALE, draw_range, nested_style
+from decmesh.plots.drawing import PALE, draw_range, nested_style
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.fall_rate import LEFT_OUT, SURVIVORS_LEGEND
 from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
+from decmesh.studies.figure_files import set_caption
 from decmesh.studies.labels import loss_label
 from decmesh.studies.posture.elections import ElectionSway, Spread
 from decmesh.studies.posture.run import BODY_SWAY, TRUNK
@@ -56,8 +57,8 @@ def elections_drawing(rows: Sequence[ElectionSway]) -> Figure:
     if falls:
         lowest.append(figure.add_axes((0.09, 0.1, 0.9, 0.2)))
         _draw_falls(lowest[-1], rows, losses)
-    if any(row.partial for row in rows):
-        figure.text(0.09, 0.005, SURVIVORS_LEGEND, color=INK, size=6.5)
+    survivors = SURVIVORS_LEGEND if any(row.partial for row in rows) else ""
+    set_caption(figure, "Markers and bars in A to C: mean and range over the seeds.", survivors)
     _period_axis(lowest, sorted({row.period_s for row in rows}))
     _draw_legend(figure, losses)
     return figure

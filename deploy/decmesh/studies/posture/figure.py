@@ -15,18 +15,18 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 from matplotlib.ticker import FuncFormatter, LogLocator, MultipleLocator, NullFormatter
 
-from decmesh.plots.drawing import INK, PALE, series_style
+from decmesh.plots.drawing import PALE, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.fall_rate import fall_rate, rate_text
-from decmesh.studies.figure_files import save_figure
+from decmesh.studies.figure_files import save_figure, set_caption
 from decmesh.studies.labels import scenario_labels
 from decmesh.studies.posture.humans import HumanGroup
 from decmesh.studies.posture.means import GAIN_MIN, PostureMean, reference_group
 from decmesh.studies.posture.run import BODY_SWAY, TRUNK
 from decmesh.studies.posture.table import describe
 
-HEIGHT_IN = 4.9
+HEIGHT_IN = 4.75
 ANGLES = (BODY_SWAY, TRUNK)
 HEIGHTS = (1.5, 1.3, 0.7)
 BAND: dict[str, Any] = {"color": PALE, "linewidth": 0.0, "zorder": 0}
@@ -46,7 +46,7 @@ def posture_figures(means: Sequence[PostureMean], folder: Path) -> list[Path]:
 def posture_drawing(bodies: Sequence[PostureMean], name: str) -> Figure:
     """Draw all bodies on one support. The caller must have activated the plot style."""
     figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH)
-    figure.subplots_adjust(left=0.07, right=0.99, bottom=0.075, top=0.875, wspace=0.09, hspace=0.1)
+    figure.subplots_adjust(left=0.07, right=0.99, bottom=0.077, top=0.903, wspace=0.09, hspace=0.1)
     panels = figure.subplots(
         3, len(ANGLES), sharex=True, sharey="row", gridspec_kw={"height_ratios": HEIGHTS}
     )
@@ -63,7 +63,9 @@ def posture_drawing(bodies: Sequence[PostureMean], name: str) -> Figure:
         column[2].set_xlabel("Frequency (Hz)")
     _format_axes(panels, bodies[0])
     figure.align_ylabels(panels[:, 0])
-    _draw_legend(figure, bodies, name)
+    _draw_legend(figure, bodies)
+    stimulus = f"Scenario {describe(bodies[0], name)}. Bars: range of the gain over the runs."
+    set_caption(figure, stimulus, _fall_note(bodies))
     return figure
 
 
@@ -117,28 +119,28 @@ def _format_axes(panels: Any, body: PostureMean) -> None:
     coherences.set_ylim(0.0, 1.05)
 
 
-def _draw_legend(figure: Figure, bodies: Sequence[PostureMean], name: str) -> None:
-    """Draw the stimulus and one legend above the panels, and any fall rates below them."""
+def _fall_note(bodies: Sequence[PostureMean]) -> str:
+    if not any(body.fell for body in bodies):
+        return ""
+    rates = (
+        f"{body.body} {rate_text(fall_rate(body.fell, body.runs - body.failed))}" for body in bodies
+    )
+    return f"Lines leave out runs that fell. Fall rate in % (95 % CI): {', '.join(rates)}."
+
+
+def _draw_legend(figure: Figure, bodies: Sequence[PostureMean]) -> None:
+    """Draw one legend for all panels, above them."""
     handles: list[Any] = [Line2D([], [], **_line_style(order)) for order in range(len(bodies))]
     labels = [f"{body.body}{_label_suffix(body)}" for body in bodies]
     if any(reference_group(angle, bodies[0].excitation) for angle in ANGLES):
         handles += [Line2D([], [], **HUMAN), Patch(facecolor=PALE)]
         labels += ["humans, eyes closed", "standard deviation"]
-    figure.text(0.07, 0.975, describe(bodies[0], name), color=INK, va="center")
-    if any(body.fell for body in bodies):
-        rates = (
-            f"{body.body} {rate_text(fall_rate(body.fell, body.runs - body.failed))}"
-            for body in bodies
-        )
-        note = f"Lines leave out runs that fell. Fall rate in % (95 % CI): {', '.join(rates)}"
-        figure.subplots_adjust(bottom=0.105)
-        figure.text(0.07, 0.008, note, color=INK, size=6.5)
     add_legend(
         figure,
         handles,
         labels,
         loc="upper left",
-        bbox_to_anchor=(0.062, 0.968),
+        bbox_to_anchor=(0.062, 1.0),
         ncols=len(handles),
         columnspacing=1.6,
         handletextpad=0.5,

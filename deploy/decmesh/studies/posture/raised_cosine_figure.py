@@ -12,7 +12,7 @@ from matplotlib.figure import Figure
 from decmesh.plots.drawing import PALE, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
-from decmesh.studies.figure_files import save_figure
+from decmesh.studies.figure_files import save_figure, set_caption
 from decmesh.studies.labels import scenario_labels
 from decmesh.studies.posture.excitation import TILT
 from decmesh.studies.posture.raised_cosine import StepResult
@@ -35,7 +35,7 @@ def raised_cosine_figures(results: Sequence[StepResult], folder: Path) -> list[P
 def raised_cosine_drawing(runs: Sequence[StepResult], name: str) -> Figure:
     """Draw all bodies on one support. The caller must have activated the plot style."""
     figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH)
-    figure.subplots_adjust(left=0.07, right=0.99, bottom=0.14, top=0.9)
+    figure.subplots_adjust(left=0.07, right=0.99, bottom=0.14, top=0.97)
     axes = figure.subplots()
     longest = max(runs, key=lambda run: len(run.times_s))
     axes.plot(longest.times_s, longest.support, color=PALE, linewidth=3.0, label="support")
@@ -45,7 +45,7 @@ def raised_cosine_drawing(runs: Sequence[StepResult], name: str) -> Figure:
             run.times_s, run.output, label=f"{run.case.body}{_label_suffix(run)}", **line_style
         )
     tilts = longest.motion.axis == TILT
-    axes.set_title(describe(longest, name), loc="left")
+    set_caption(figure, f"Scenario {describe(longest, name)}.")
     axes.set_xlabel("Time since stimulus onset (s)")
     axes.set_ylabel("Tilt minus body sway (°)" if tilts else "Centre of mass (cm)")
     axes.set_xlim(0.0, longest.times_s[-1])

@@ -35,10 +35,11 @@ from decmesh.plots.drawing import (
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend, legend_entries
 from decmesh.plots.limit_lines import LIMIT_COLOUR, draw_limits, range_with_limits
-from decmesh.plots.text_size import drawable, folded, legend_columns, legend_rows
+from decmesh.plots.text_size import folded, legend_columns, legend_rows
 from decmesh.scenario.requirements import Requirement
 from decmesh.studies.fall_rate import FALLEN, LEFT_OUT, FallRate
 from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
+from decmesh.studies.figure_files import set_caption
 from decmesh.studies.study.groups import StudyGroup, group_of, grouped, is_lower_bound, is_valid
 from decmesh.studies.study.intervals import mean_interval
 from decmesh.studies.study.key_scale import KeyScale
@@ -109,22 +110,22 @@ def study_drawing(
         measured = [*measured, FALLS]
     changing = [key for key in varied if len({row[key] for row in rows}) > 1]
     others = [key for key in changing if key not in keys]
-    scales = [_key_scale(rows, key, others) for key in keys or [SEED]]
+    scales = [key_scale(rows, key, others) for key in keys or [SEED]]
     named = {key for scale in scales[:COLUMNS_MAX] for key in (scale.key, *scale.joined)}
     unnamed = [key for key in changing if key not in named]
-    note = f"Also varied: {drawable(', '.join(unnamed))}." if unnamed else ""
+    note = f"Also varied: {', '.join(unnamed)}." if unnamed else ""
     points = runs_by_point(rows, keys)
     seeds = max(map(len, points))
     if sampled or len(keys) not in (1, 2):  # One key is the axis, and a second one gives the lines.
         figure = _scatter_figure(rows, scales, measured, points if seeds > 1 else [])
     else:
         figure = _line_figure(rows, scales, measured, has_bars=seeds > 1)
-    _grow_for_x_labels(figure)
-    _add_caption(figure, f"{_caption(scenario, seeds, has_keys=bool(keys))} {note}")
+    grow_for_x_labels(figure)
+    set_caption(figure, _caption(scenario, seeds, has_keys=bool(keys)), note, _mark_notes(figure))
     return figure
 
 
-def _key_scale(rows: Sequence[Row], key: str, others: Sequence[str]) -> KeyScale:
+def key_scale(rows: Sequence[Row], key: str, others: Sequence[str]) -> KeyScale:
     """Return the scale of a key, joined with those of `others` whose values it determines."""
     joined = {}
     for other in others:
@@ -134,7 +135,7 @@ def _key_scale(rows: Sequence[Row], key: str, others: Sequence[str]) -> KeyScale
     return KeyScale(key, [*dict.fromkeys(row[key] for row in rows)], joined=joined)
 
 
-def _grow_for_x_labels(figure: Figure) -> None:
+def grow_for_x_labels(figure: Figure) -> None:
     """Add the height of tilted and wrapped labels, so that the panels keep theirs."""
     # Without a shared renderer, each label would allocate and keep an image of the whole page.
     renderer = RendererAgg(1, 1, figure.dpi)  # type: ignore[no-untyped-call]
@@ -159,12 +160,12 @@ def _line_figure(
     series = others[0] if others else None
     count = len(series.values) if series else 1
     columns = len(measured) if len(measured) <= ROW_PANELS_MAX else 2
-    figure, panels = _panels(ceil(len(measured) / columns), columns)
+    figure, panels = panel_grid(ceil(len(measured) / columns), columns)
     for axes, name in zip(panels, measured, strict=False):
         for order, value in enumerate(series.values if series else [None]):
             line_rows = [row for row in rows if series is None or row[series.key] == value]
             line_rows.sort(key=lambda row: x.at(row[x.key]))
-            line_style = _line_style(order, count, joined=x.is_ordered)
+            line_style = style_of_line(order, count, joined=x.is_ordered)
             label = series.text(value) if series and _has_label(order, series) else None
             shifted = x._replace(shift=CATEGORY_WIDTH * ((order + 0.5) / count - 0.5))
             if measure_of(name).kind is Kind.FALL:
@@ -181,7 +182,7 @@ def _line_figure(
     for axes in panels[len(measured) :]:
         axes.remove()
     if series:
-        _add_series_legend(figure, series)
+        add_series_legend(figure, series.title)
     return figure
 
 
@@ -192,11 +193,12 @@ def _limit_zoom(axes: Axes) -> None:
         axes.set_ylim(low - missing / 2, high + missing / 2)
 
 
-def _add_series_legend(figure: Figure, series: KeyScale) -> None:
+def add_series_legend(figure: Figure, title: str) -> None:
+    """Add the labels of the first panel above all panels, and make room for them."""
     handles, labels = legend_entries(figure.axes[0])
     available_in = WIDTH_IN - 2 * Y_AXIS_IN
     labels = [folded(label, NOTE_SIZE, available_in) for label in labels]
-    title = folded(series.title, STYLE["font.size"], available_in)
+    title = folded(title, STYLE["font.size"], available_in)
     columns = legend_columns(labels, NOTE_SIZE, available_in)
     lines = 2 + legend_rows(labels, columns) + sum(text.count("\n") for text in (title, *labels))
     figure.set_figheight(figure.get_figheight() + NOTE_IN * lines)
@@ -302,7 +304,7 @@ def _scatter_figure(
 ) -> Figure:
     """Draw a row of panels per measure and a column per key, with the means of `averaged`."""
     shown = scales[:COLUMNS_MAX]
-    figure, panels = _panels(len(measured), len(shown))
+    figure, panels = panel_grid(len(measured), len(shown))
     for i, axes in enumerate(panels):
         name, x = measured[i // len(shown)], shown[i % len(shown)]
         if measure_of(name).kind is Kind.FALL:
@@ -322,7 +324,7 @@ def _mean(axes: Axes, x: KeyScale, runs: Sequence[Row], name: str) -> None:
     """Draw the mean of a point with its interval. On an axis of seeds, they span the panel."""
     if (ends := mean_interval(runs, name)) is None:
         return
-    mean, line_style = fmean(row[name] for row in runs), _line_style(0, 1, joined=False)
+    mean, line_style = fmean(row[name] for row in runs), style_of_line(0, 1, joined=False)
     if x.key == SEED:
         axes.axhspan(*ends, color=line_style["color"], alpha=0.12, linewidth=0.0)
         axes.axhline(mean, color=line_style["color"])
@@ -333,7 +335,7 @@ def _mean(axes: Axes, x: KeyScale, runs: Sequence[Row], name: str) -> None:
 
 def _dots(axes: Axes, x: KeyScale, rows: Sequence[Row], name: str, *, faint: bool) -> None:
     defined = _with_value(rows, name)
-    dots = _line_style(0, 1, joined=False) | (SEED_DOTS if faint else {"markersize": 2.0})
+    dots = style_of_line(0, 1, joined=False) | (SEED_DOTS if faint else {"markersize": 2.0})
     axes.plot([x.at(row[x.key]) for row in defined], [row[name] for row in defined], **dots)
     for row in defined:
         bound = LOWER_BOUND if is_lower_bound(row, name) else ""
@@ -367,7 +369,7 @@ def _binned_fall_rates(axes: Axes, x: KeyScale, rows: Sequence[Row]) -> None:
         )
         for bin_places in bins
     ]
-    draw_fall_rates(axes, rates, **_line_style(0, 1, joined=x.is_ordered))
+    draw_fall_rates(axes, rates, **style_of_line(0, 1, joined=x.is_ordered))
     axes.update_datalim([(place, 0.0) for place in places])
     _crosses(axes, [x.at(row[x.key]) for row in rows if not is_valid(row)])
 
@@ -381,8 +383,8 @@ def _caption(scenario: str, seeds: int, *, has_keys: bool) -> str:
     return f"{runs}. Faint dots: single seeds. {shapes}: mean with its 95 % confidence interval."
 
 
-def _add_caption(figure: Figure, caption: str) -> None:
-    """Explain the marks in the panels below them, and add the caption."""
+def _mark_notes(figure: Figure) -> str:
+    """Explain the marks that the panels have."""
     texts = [text for axes in figure.axes for text in axes.texts]
     used = "".join(text.get_text() for text in texts if text.get_color() != LIMIT_COLOUR)
     notes = [f"{mark} {meaning}" for mark, meaning in MARKS.items() if mark in used]
@@ -390,13 +392,11 @@ def _add_caption(figure: Figure, caption: str) -> None:
         notes.append("\N{MULTIPLICATION SIGN} on the axis: no value")
     if any(text.get_color() == LIMIT_COLOUR for text in texts):
         notes.append("red dashes: required limit")
-    paragraphs = filter(None, ("; ".join(notes), caption))
-    lines = "\n".join(folded(each, NOTE_SIZE, WIDTH_IN - Y_AXIS_IN) for each in paragraphs)
-    figure.set_figheight(figure.get_figheight() + NOTE_IN * (1 + lines.count("\n")))
-    figure.supxlabel(lines, size=NOTE_SIZE, color=INK)
+    return f"Marks: {'; '.join(notes)}." if notes else ""
 
 
-def _panels(rows: int, columns: int) -> tuple[Figure, list[Axes]]:
+def panel_grid(rows: int, columns: int) -> tuple[Figure, list[Axes]]:
+    """Return a figure and its panels, row by row."""
     size = WIDTH_IN, PANEL_IN * rows
     figure = Figure(figsize=size, dpi=DOTS_PER_INCH, layout="constrained")
     return figure, list(figure.subplots(rows, columns, squeeze=False).ravel())
@@ -409,7 +409,8 @@ def _crosses(axes: Axes, places: Sequence[float]) -> None:
         axes.plot(places, [0.0] * len(places), "x", transform=foot, label=NO_VALUE, **line_style)
 
 
-def _line_style(order: int, count: int, *, joined: bool) -> dict[str, Any]:
+def style_of_line(order: int, count: int, *, joined: bool) -> dict[str, Any]:
+    """Return the style of one of `count` series. Unless `joined`, it has only markers."""
     line_style = series_style(order)
     if count > DISTINCT_STYLES_MAX:
         line_style |= {"color": board_colour(order, count), "linestyle": "-", "marker": "."}
