@@ -84,7 +84,7 @@ def test_without_loss_all_elections_agree_and_the_motion_is_unchanged(rows: list
 @pytest.mark.slow
 def test_figure_is_deterministic(rows: list[Row], figure: list[Path], tmp_path: Path) -> None:
     second = loss_figure(loss_groups(rows), tmp_path / "b")
-    assert [path.name for path in figure] == ["a.svg", "a.png"]
+    assert [path.name for path in figure] == ["a.svg", "a.png", "a.caption.txt"]
     assert [path.read_bytes() for path in figure] == [path.read_bytes() for path in second]
 
 
@@ -106,7 +106,7 @@ def test_command_prints_table_and_writes_csv_and_figure(tmp_path: Path) -> None:
     with (tmp_path / "runs.csv").open(encoding="utf-8", newline="") as file:
         assert len(list(csv.DictReader(file))) == 7 * 4
     assert process.stdout.count("0/1") == 7 * 4
-    assert process.stdout.splitlines()[-1] == str(tmp_path / "loss.png")
+    assert process.stdout.splitlines()[-2] == str(tmp_path / "loss.png")
 
 
 @pytest.mark.parametrize(

@@ -48,6 +48,7 @@ from decmesh.studies.study.repeats import SEED, runs_by_point
 from decmesh.studies.study.requirements import results_in
 from decmesh.studies.study.table import LOWER_BOUND, MISSED_OUTAGE, marks
 from decmesh.studies.study.task import Row
+from decmesh.tabular.confidence import interval_name
 from plant_server.session.record import FELL
 from protocol.counts import counted
 
@@ -380,7 +381,7 @@ def _caption(scenario: str, seeds: int, *, has_keys: bool) -> str:
     if seeds == 1:
         return f"{runs}. A single run has no confidence interval."
     shapes = "Markers and bars" if has_keys else "Line and band"
-    return f"{runs}. Faint dots: single seeds. {shapes}: mean with its 95 % confidence interval."
+    return f"{runs}. Faint dots: single seeds. {shapes}: mean with its {interval_name(seeds)}."
 
 
 def _mark_notes(figure: Figure) -> str:

@@ -18,6 +18,7 @@ from decmesh.studies.consensus.round_trip_advice import round_trip_advice
 from decmesh.studies.consensus.run import rows
 from decmesh.studies.consensus.table import consensus_table, leader_table
 from decmesh.studies.consensus.table_notes import leader_legend_lines, legend_lines
+from decmesh.studies.figure_files import caption_of
 from protocol.process.exit_codes import ExitCode
 from tests import commands
 from tests.decmesh.studies.consensus.timed_cases import RAFT, timed_case, timed_row
@@ -174,7 +175,7 @@ def test_the_figure_shows_failovers_and_marks_those_that_never_ended(graphs):
     assert [*panels["Fail-over"].lines[0].get_ydata()] == [6, 9]
     assert [text.get_text() for text in panels["Fail-over"].texts] == [">108"]
     assert [*panels["Longest overlap"].lines[0].get_ydata()] == [2, 2]
-    assert re.search(r"Lost leaders per point: 3\b", figure.texts[0].get_text())
+    assert re.search(r"Lost leaders per point: 3\b", caption_of(figure))
 
 
 def test_the_captions_name_what_any_point_lacks():

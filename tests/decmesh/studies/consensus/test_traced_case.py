@@ -32,7 +32,7 @@ def test_the_figures_follow_from_the_outage_and_the_files_name_the_log(trace, tm
     assert long["failed"] == long["failed_exact"] == 0
     rows = csv.DictReader((tmp_path / "out" / "consensus.csv").read_text().splitlines())
     assert [row["trace"] for row in (short, *rows)] == ["wifi.csv"] * 3
-    assert "wifi.csv" in (tmp_path / "out" / "consensus.svg").read_text()
+    assert "wifi.csv" in (tmp_path / "out" / "consensus.caption.txt").read_text()
 
 
 @pytest.mark.slow

@@ -148,7 +148,7 @@ def test_legend_fits_names_of_16_letters(rows: list[Row], letter: str) -> None:
 @pytest.mark.slow
 def test_figure_is_deterministic(rows: list[Row], files: list[Path], tmp_path: Path) -> None:
     paths = files, te_figure(rows, 0.1, tmp_path / "b")
-    assert [path.name for path in paths[0]] == ["a.svg", "a.png"]
+    assert [path.name for path in paths[0]] == ["a.svg", "a.png", "a.caption.txt"]
     for first, second in zip(*paths, strict=True):
         assert first.read_bytes() == second.read_bytes()
 
@@ -163,8 +163,8 @@ def test_command_writes_csv_and_figure(tmp_path: Path) -> None:
     assert process.returncode == 0, process.stderr
     assert process.stderr == ""
     assert "\x1b" not in process.stdout
-    assert process.stdout.splitlines()[-2:] == [
-        str(tmp_path / name) for name in ("te.svg", "te.png")
+    assert process.stdout.splitlines()[-3:] == [
+        str(tmp_path / name) for name in ("te.svg", "te.png", "te.caption.txt")
     ]
     assert (tmp_path / "runs.csv").read_text("utf-8").count("\n") == 4
 

@@ -210,7 +210,7 @@ def test_outputs_have_a_row_for_each_interpretation(tmp_path: Path) -> None:
     paths = [
         save_figure(lambda: interpretations_drawing(results), tmp_path / stem) for stem in "ab"
     ]
-    assert [path.name for path in paths[0]] == ["a.svg", "a.png"]
+    assert [path.name for path in paths[0]] == ["a.svg", "a.png", "a.caption.txt"]
     for first, second in zip(*paths, strict=True):
         assert first.read_bytes() == second.read_bytes()
 
@@ -239,7 +239,7 @@ def test_command_finds_the_known_fit_and_writes_csv_and_figure(
         INITIAL_GUESSES[1].posture_deg[2],
     )
     assert [Path(path).name for path in output["files"]] == [
-        "readings.csv", "readings.svg", "readings.png",
+        "readings.csv", "readings.svg", "readings.png", "readings.caption.txt",
     ]  # fmt: skip
 
 

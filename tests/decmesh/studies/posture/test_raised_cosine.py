@@ -96,8 +96,9 @@ def test_table_file_and_figure_have_every_run(runs: dict[str, Trajectory], tmp_p
     assert (rows[1]["rise_s"], rows[3]["unit"]) == ("", "cm")
     names = [path.name for path in raised_cosine_figures(results, tmp_path)]
     assert names == [
-        "raised-cosine-tilt.svg", "raised-cosine-tilt.png",
+        "raised-cosine-tilt.svg", "raised-cosine-tilt.png", "raised-cosine-tilt.caption.txt",
         "raised-cosine-translation.svg", "raised-cosine-translation.png",
+        "raised-cosine-translation.caption.txt",
     ]  # fmt: skip
 
 

@@ -240,7 +240,11 @@ def test_figure_is_deterministic(results: list[PostureResult], tmp_path: Path) -
     for name in ("a", "b"):
         (tmp_path / name).mkdir()
     first, second = (posture_figures(summaries, tmp_path / name) for name in ("a", "b"))
-    assert [path.name for path in first] == ["posture-tilt.svg", "posture-tilt.png"]
+    assert [path.name for path in first] == [
+        "posture-tilt.svg",
+        "posture-tilt.png",
+        "posture-tilt.caption.txt",
+    ]
     for path, other_path in zip(first, second, strict=True):
         assert path.read_bytes() == other_path.read_bytes()
 
@@ -268,6 +272,7 @@ def test_json_is_the_only_output_and_contains_the_results(
         "sway.csv",
         "posture-tilt.svg",
         "posture-tilt.png",
+        "posture-tilt.caption.txt",
     ]
 
 

@@ -87,7 +87,7 @@ def test_a_range_of_whole_numbers_has_the_default_step_1(options, tmp_path):
 
 
 def test_a_later_fall_costs_as_much_as_any_other_later_failure():
-    reasons = [["later-failure", "late-fault", "the body fell 1 s after the end of the run"]]
+    reasons = [["later-failure", "late-fault", "the body fell 1 s after the end of the run", ""]]
     evidence = {"reasons": reasons, CAVEAT_NAMES: ["later-fall"]}
     fallen = row(5.0, measure="energy_j") | {"fell": 0, EVIDENCE: evidence}
     fallen[REQUIREMENTS] = row_results(["fell == 0"], fallen)

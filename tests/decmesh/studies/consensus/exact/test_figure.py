@@ -6,6 +6,7 @@ from matplotlib import style
 from decmesh.plots.figures import STYLE
 from decmesh.studies.consensus.exact.figure import exact_drawing, exact_figure
 from decmesh.studies.consensus.exact.rows import NEVER, ExactRow
+from decmesh.studies.figure_files import caption_of
 
 pytestmark = pytest.mark.slow
 
@@ -39,10 +40,6 @@ def lines(axes):
     return [line.get_xydata().tolist() for line in axes.lines if line.get_marker() != "None"]
 
 
-def words(owner):
-    return " ".join(owner.texts[0].get_text().split())
-
-
 def test_each_r_is_a_line_and_no_line_leads_to_zero():
     losses = (0.1, 0.0, 0.01)
     (axes,) = drawn(*(row(q ** (r - 1), loss=q, rounds=r) for r in (2, 3) for q in losses)).axes
@@ -62,19 +59,19 @@ def test_a_limited_search_is_drawn_at_its_upper_bound_and_not_as_never():
     (axes,) = figure.axes
     top, zero = [1e-4, heights(axes)["10⁻⁹"]], [1e-4, heights(axes)["0"]]
     assert lines(axes) == [[top], [top, zero]]
-    assert words(axes) == "R = 2: not with up to 2 lost frames"
-    assert "upper bound" in words(figure)
+    assert "several winners with R = 2: not with up to 2 lost frames." in caption_of(figure)
+    assert "upper bound" in caption_of(figure)
 
 
 def test_only_an_impossible_outcome_is_called_never():
     tied = row(0.0, protocol="tied", fewest_lost=NEVER)
     figure = drawn(never(protocol="quorum"), tied, row(0.0, loss=0.0), never(outcome="no winner"))
-    assert list(map(words, figure.axes)) == [
-        "R = 2: never",
-        "R = 2: found only with equal urgencies",
-        "",
+    assert [line for line in caption_of(figure).splitlines() if "R = 2" in line] == [
+        "Line, 3 boards, quorum: several winners with R = 2: never.",
+        "Line, 3 boards, tied: several winners with R = 2: found only with equal urgencies.",
     ]
-    assert "No winner: never" in words(figure)
+    assert not any(owner.texts for owner in (figure, *figure.axes))
+    assert "No winner: never" in caption_of(figure)
 
 
 def test_networks_and_bursts_have_columns_of_their_own():
@@ -85,7 +82,7 @@ def test_networks_and_bursts_have_columns_of_their_own():
         "_net, 3 boards, max-consensus",
         "Line, 3 boards, max-consensus, bursts of 30 ms",
     ]
-    assert "independent" not in words(figure)
+    assert "independent" not in caption_of(figure)
 
 
 @pytest.mark.parametrize("probability", [5e-324, 0.5, 1.0])
@@ -98,7 +95,7 @@ def test_extreme_probabilities_lie_inside_the_panel(probability):
 
 def test_the_same_rows_give_the_same_files(tmp_path):
     first, second = (exact_figure([never()], tmp_path / name) for name in "ab")
-    assert [path.name for path in first] == ["a.svg", "a.png"]
+    assert [path.name for path in first] == ["a.svg", "a.png", "a.caption.txt"]
     assert [path.read_bytes() for path in first] == [path.read_bytes() for path in second]
 
 
