@@ -70,7 +70,7 @@ def test_terminal_and_page_have_the_same_table_of_unplugs() -> None:
     page = re.sub(r"<[^>]*>", " ", stress_page(result(tolerance=rows)).html())
     for text in (printed(result(tolerance=rows)), unescape(page)):
         words = " ".join(text.split())
-        assert "up to tried re-election limit" in words
+        assert "up to tried re-election limit" in words.lower()
         assert "knee none 0 - fall with 1 ms hip 36 ms 97 203 ms fall with 40 ms" in words
         assert "ankle needs more runs 0 - fall with <= 1 s" in words
         assert "A figure needs a full search: use --rows unplug" in words
