@@ -26,6 +26,7 @@ import subprocess
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from itertools import batched
 from pathlib import Path
 
 from decmesh.launch import rigs
@@ -178,8 +179,12 @@ def check(steps: list[Block], out: list[str]) -> None:
 
 
 def check_session(block: Block, folder: Path) -> None:
-    """Run a `console` block. Its command must succeed, unless the block shows its exit code."""
-    command, output = session(block)
+    """Run a `console` block. Each command must succeed, unless the block shows its exit code."""
+    for command, output in batched(session(block), 2, strict=True):
+        _check_command(command, output, folder)
+
+
+def _check_command(command: Block, output: Block, folder: Path) -> None:
     line, shows_code, _ = command.text.partition(SHOW_CODE)
     program, *arguments = shlex.split(line)
     child = decmesh(*arguments, cwd=folder, env=os.environ | WIDTH, timeout_s=LIMIT_S)

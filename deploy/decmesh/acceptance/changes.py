@@ -1,108 +1,135 @@
-"""The changes since the `test.json` that a test replaces. They never affect its verdict.
+"""The changes of a test since its baselines. They never affect its verdict.
 
-The file stores each resolved scenario, so that one release derives the settings of both sides.
+A test stores each resolved scenario and not its settings, so one release derives both sides.
+Like a recording, it omits the folders of paths; it also omits the addresses of machines.
 """
 
 import json
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from math import isfinite
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
-from decmesh.acceptance.results import Change
-from decmesh.acceptance.runs import MAIN_MEASURES, MOTION
+from decmesh.acceptance.baselines import Baseline, StoredCheck, StoredRun
+from decmesh.acceptance.results import Change, ChangeKind, Check, TestResult
+from decmesh.acceptance.runs import MAIN_MEASURES, STATE_SHA256
 from decmesh.acceptance.specification import Specification
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.report.comparison.differences import Trait, scenario_differences
 from decmesh.report.comparison.setting import NONE
-from protocol.process.home_folder import shareable, stored_form
-from protocol.robot.scenario import ScenarioError, decode
+from decmesh.tabular.json_types import to_json_types
+from protocol.counts import first_names
+from protocol.process.home_folder import without_home
+from protocol.process.streams import one_line
+from protocol.robot.host_paths import without_host_paths, without_program_folders
+from protocol.robot.scenario import canonical, decode
 from protocol.version import RELEASE
 
-Stored = dict[str, Any]
+type Row = tuple[ChangeKind, str, str, str]
+"""The kind and name of a change, and its earlier and current text."""
 CHECKED_KEYS = "require", "tolerate"
 """The settings whose changes show as checks."""
-UNCOMPARED = "programs, libraries and the files that custom code loads are not compared"
+NAMES_SHOWN = 3
+ONLY_CHECKS = "only the checks were compared, because the earlier test has no readable settings"
+SAME_MOTION = "the changed settings leave the motion bit-identical"
+OTHER_CAUSE = "the motion has changed, but no setting; check the files and libraries that it uses"
 
 
-class Changes(NamedTuple):
-    """The comparison with an earlier test."""
-
-    changes: list[Change]
-    remarks: list[str]
-    """What could not be compared or explained."""
-
-
-def stored_run(spec: Specification, run: JudgedRun) -> Stored:
-    """Return the entry of a scenario in `runs`."""
-    return {
-        "measures": run.numbers.get(MAIN_MEASURES, {}),
-        "state_sha256": run.numbers.get(MOTION),
-        "inputs": [RELEASE, stored_form(spec.scenario).decode(), spec.tables.get("event", [])],
-    }
+def stored_run(spec: Specification, run: JudgedRun) -> StoredRun:
+    """Return the entry of a scenario's own run in `test.json`."""
+    scenario = json.loads(canonical(without_host_paths(spec.scenario)))
+    scenario["rig"] |= {"host": "localhost", "listen": None, "addresses": {}}
+    inputs = _without_folders([scenario, spec.tables.get("event", [])])
+    text = without_home(json.dumps(inputs, separators=(",", ":"), default=to_json_types))
+    measures, state_sha256 = run.numbers.get(MAIN_MEASURES, {}), run.numbers.get(STATE_SHA256)
+    return StoredRun(RELEASE, measures, state_sha256, text)
 
 
-def earlier_test(path: Path) -> bytes | None:
-    """Return the content of a `test.json`; None if there is none to read."""
-    try:
-        return path.read_bytes() if path.is_file() else None
-    except OSError:
-        return None
+def _without_folders(value: Any) -> Any:
+    """Shorten the absolute paths that only the user knows to be paths, as in `params`."""
+    if isinstance(value, dict):
+        return {key: _without_folders(each) for key, each in value.items()}
+    if isinstance(value, list):
+        return list(map(_without_folders, value))
+    return Path(value).name if isinstance(value, str) and value.startswith("/") else value
 
 
-def changes_since(earlier: bytes, result: Stored) -> Changes:
-    """Compare two tests. If each has one scenario, its name may differ."""
-    found, new = Changes([], []), shareable(result)
-    try:
-        old = json.loads(earlier)
-        before, now = ([*dict.fromkeys(c["scenario"] for c in one["checks"])] for one in (old, new))
-        names = (
-            {now[0]: before[0]}
-            if len(before) == len(now) == 1
-            else {n: n for n in now if n in before}
-        )
-        for name, old_name in names.items():
-            found.changes.extend(
-                _changed(name, "check", _checks(old, old_name), _checks(new, name))
-            )
-            runs = old.get("runs", {}).get(old_name), new["runs"].get(name)
-            if all(runs):
-                _compare_runs(name, *runs, found)
-            else:
-                found.remarks.append(f"{name}: a test stored no settings or measures to compare")
-        if others := [*({*now} - {*names}), *({*before} - {*names.values()})]:
-            found.remarks.append(f"In only one of the tests: {', '.join(sorted(others)):.300}")
-    except AttributeError, LookupError, TypeError, ValueError, ScenarioError:
-        found.remarks.append("The earlier test.json cannot be read in full")
-    return found
+def with_changes(
+    result: TestResult,
+    runs: Mapping[str, StoredRun],
+    baselines: Mapping[str, Baseline],
+    unreadable: Sequence[str],
+) -> TestResult:
+    """Return a finished result with the comparison of each scenario that has a baseline."""
+    changes, files, remarked = list[Change](), {}, defaultdict[str, list[str]](list)
+    for scenario in dict.fromkeys(check.scenario for check in result.checks):
+        if baseline := baselines.get(scenario):
+            checks = [check for check in result.checks if check.scenario == scenario]
+            run_rows, remark = _compare_runs(baseline.run, runs[scenario])
+            for kind, *texts in (*_check_rows(baseline, checks), *run_rows):
+                changes.append(Change(scenario, kind, *map(_printable, texts)))
+            files[scenario] = baseline.file
+            if remark:
+                remarked[remark].append(scenario)
+    remarks = [f"{first_names(names, NAMES_SHOWN)}: {text}" for text, names in remarked.items()]
+    remarks += unreadable[:NAMES_SHOWN]
+    return replace(result, baselines=files, changes=changes, remarks=[*map(_printable, remarks)])
 
 
-def _checks(test: Stored, scenario: str) -> dict[str, str]:
-    """Return the status of each check. Early releases stored no `value`."""
-    return {
-        check["name"]: check["status"].upper()
-        + ("" if (value := check.get("value")) is None else f" {value:.6g}")
-        for check in test["checks"]
-        if check["scenario"] == scenario
-    }
+def _printable(text: str) -> str:
+    """JSON can also hold surrogates, which no output can encode."""
+    return one_line(text).encode(errors="backslashreplace").decode()
 
 
-def _changed(scenario: str, kind: str, old: Stored, new: Stored) -> Iterator[Change]:
+def _check_rows(baseline: Baseline, checks: Sequence[Check]) -> Iterator[Row]:
+    """Yield the checks with another status, and then those that only have another value."""
+
+    def texts(own: Iterable[Check | StoredCheck]) -> dict[str, str]:
+        return {check.name: _check_text(check, with_value=baseline.has_values) for check in own}
+
+    before = {check.name: check.status for check in baseline.checks}
+    kept = {check.name for check in checks if before.get(check.name) == check.status}
+    differing = list(_differing(texts(baseline.checks), texts(checks)))
+    yield from (("check", *row) for row in differing if row[0] not in kept)
+    yield from (("value", *row) for row in differing if row[0] in kept)
+
+
+def _check_text(check: Check | StoredCheck, *, with_value: bool) -> str:
+    """An infinite value is omitted, because it is stored like an undefined one."""
+    is_shown = with_value and check.value is not None and isfinite(check.value)
+    return check.status.upper() + (f" {check.value:.6g}" if is_shown else "")
+
+
+def _differing(old: dict[str, str], new: dict[str, str]) -> Iterator[tuple[str, str, str]]:
     for name in new | old:
-        if (before := str(old.get(name, NONE))) != (now := new.get(name, NONE)):
-            yield Change(scenario, kind, name, before, now)
+        if (before := old.get(name, NONE)) != (now := new.get(name, NONE)):
+            yield name, before, now
 
 
-def _compare_runs(name: str, old: Stored, new: Stored, found: Changes) -> None:
-    if measured := bool(old["measures"] and new["measures"]):
-        found.changes.extend(_changed(name, "measure", old["measures"], new["measures"]))
-    releases, scenarios, events = zip(old["inputs"], new["inputs"], strict=True)
-    traits = [Trait("version of decmesh", releases)] * (releases[0] != releases[1])
-    if old["inputs"] != new["inputs"]:
-        traits += scenario_differences([decode(each.encode()) for each in scenarios], events)
-    listed = [trait for trait in traits if not trait.name.startswith(CHECKED_KEYS)]
-    found.changes.extend(Change(name, "setting", key, *values) for key, values in listed)
-    is_same = old["state_sha256"] == new["state_sha256"]
-    if measured and listed and is_same:
-        found.remarks.append(f"{name}: the motion is bit-identical")
-    elif measured and not (listed or is_same):
-        found.remarks.append(f"{name}: the motion differs, but no setting; {UNCOMPARED}")
+def _compare_runs(old: StoredRun | None, new: StoredRun) -> tuple[list[Row], str]:
+    """Return the changed measures and settings, and any remark on them."""
+    if old is None:
+        return [], ONLY_CHECKS
+    try:
+        settings: list[Row] = [("setting", key, a, b) for key, (a, b) in _settings(old, new)]
+    except Exception:  # noqa: BLE001 - a forged scenario can violate any assumption
+        return [], ONLY_CHECKS
+    if not (old.measures and new.measures):
+        return settings, ""
+    rows: list[Row] = [("measure", *row) for row in _differing(old.measures, new.measures)]
+    if old.state_sha256 == new.state_sha256:
+        return rows + settings, SAME_MOTION if settings else ""
+    return rows + settings, "" if settings else OTHER_CAUSE
+
+
+def _settings(old: StoredRun, new: StoredRun) -> Iterator[Trait]:
+    if old.release != new.release:
+        yield Trait("version of decmesh", (old.release, new.release))
+    if old.inputs != new.inputs:
+        tables, events = zip(json.loads(old.inputs), json.loads(new.inputs), strict=True)
+        scenarios = [without_program_folders(decode(json.dumps(each).encode())) for each in tables]
+        for trait in scenario_differences(scenarios, events):
+            if trait.name.partition(".")[0] not in CHECKED_KEYS:
+                yield trait

@@ -4,11 +4,13 @@
 
 from collections.abc import Iterable, Sequence
 from os import PathLike, fspath
+from pathlib import Path
 
+from decmesh.acceptance.baselines import accept_restored
 from decmesh.acceptance.folders import scenario_names
 from decmesh.acceptance.results import TestResult
 from decmesh.acceptance.specification import Specification, outdated_notes, reject_resolved
-from decmesh.acceptance.suite import Suite, folder_name, write_result
+from decmesh.acceptance.suite import Suite, folder_name
 from decmesh.api.argument_errors import naming_arguments
 from decmesh.api.notes import warn_at_call
 from decmesh.api.scenario import Changes, EditableScenario, for_workers
@@ -46,7 +48,8 @@ def test(
         workers: The number of worker processes. Default: one per core, within the CPU quota.
 
     Returns:
-        The result, which is true only if every check passed.
+        The result, which is true only if every check passed. Its `changes` are those since the
+        last finished test of each scenario.
 
     Raises:
         ScenarioError: A scenario is invalid or cannot be tested. Nothing has run then.
@@ -62,10 +65,11 @@ def test(
             reject("no scenario to test; pass at least one, e.g. decmesh.test('robot.toml')")
         for note in outdated_notes(specs):
             warn_at_call(note)
+        accept_restored(None if out is None else Path(out))
         with open_sweep(EVALUATIONS, out, scheduler, workers, name=folder_name(specs)) as sweep:
             suite = Suite(specs, sweep, hung_imports=hung)
             result = suite.run(deadline)
-            write_result(result)
+            suite.write(result)
             if suite.interruption is not None:
                 raise suite.interruption
     return result
