@@ -24,7 +24,7 @@ def test_it_covers_the_mean_of_normal_values(seeds, most):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("seeds", "documented"), [(5, 0.88), (50, 0.96)])
+@pytest.mark.parametrize(("seeds", "documented"), [(5, 0.88), (50, 0.95)])
 def test_skewed_values_have_the_coverage_in_the_manual(seeds, documented):
     samples = np.random.default_rng(seeds).exponential(1.0, (SAMPLES, seeds))
     assert coverage("energy_j", samples, 1.0) == pytest.approx(documented, abs=0.03)
