@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.commands import decmesh
-from tests.docs.documents import CHAPTERS, FENCE, section
+from tests.docs.documents import CHAPTERS, FENCE, ROOT, section
 
 pytestmark = pytest.mark.slow
 
@@ -114,10 +114,25 @@ def test_chain_study_gives_the_documented_table(tmp_path: Path) -> None:
     assert measured == documented
 
 
+def test_elections_have_the_documented_benefit_under_loss(tmp_path: Path) -> None:
+    """The results are not compared, because their correction depends on the number of points."""
+    title = "Benefit of elections under loss"
+    printed = output_of(narrowed(command_of(title), "link.loss=", {"0.7"}), tmp_path)
+    (row,) = (row for row in documented_rows(title) if row[0] == "70")
+    for change, interval in (row[1:3], row[4:6]):
+        assert re.search(rf" {re.escape(change)} .* {re.escape(interval)} ", printed)
+
+
+def test_the_readme_quotes_the_comparison_that_the_guide_tests() -> None:
+    (quoted,) = FENCE.finditer(section(ROOT / "README.md", "Compare two designs"))
+    guide = section(CHAPTERS / "view.md", "Sweep a parameter")
+    assert set(quoted["text"].splitlines()) <= set(guide.splitlines())
+
+
 def test_failover_study_gives_the_documented_table(tmp_path: Path) -> None:
     title = "Fail-over of the built-in protocols"
     printed = output_of(command_of(title), tmp_path)
-    measured = [f"{time} ms" for time in re.findall(r"(\d+) +1/1", printed)]
+    measured = [f"{time} ms" for time in re.findall(r"(\d+) +1 pass", printed)]
     assert len(measured) == 16
     assert "Runs: 16 pass" in printed
     assert measured == [cell for row in documented_rows(title) for cell in row[1:]]
