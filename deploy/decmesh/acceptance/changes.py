@@ -33,7 +33,7 @@ CHECKED_KEYS = "require", "tolerate"
 """The settings whose changes show as checks."""
 NAMES_SHOWN = 3
 ONLY_CHECKS = "only the checks were compared, because the earlier test has no readable settings"
-SAME_MOTION = "the changed settings leave the motion bit-identical"
+SAME_MOTION = "the motion before the follow-up is bit-identical, despite the changed settings"
 OTHER_CAUSE = "the motion has changed, but no setting; check the files and libraries that it uses"
 
 
