@@ -11,7 +11,7 @@ from matplotlib.figure import Figure
 from rich.table import Table
 
 from decmesh.plots.axis_labels import PERCENT, AxisLabel, measure_label
-from decmesh.plots.drawing import INK, draw_range, labelled_rows
+from decmesh.plots.drawing import INK, draw_range, labelled_rows, nested_marker_size
 from decmesh.plots.figures import STYLE, WIDTH_IN
 from decmesh.plots.text_size import folded
 from decmesh.studies.fall_rate_figure import mark_point
@@ -130,7 +130,11 @@ def versus_drawing(versus: Versus, found: Sequence[Difference], scenario: str) -
     series, names = [*dict.fromkeys(labels)], [*dict.fromkeys(each.measure for each in found)]
     columns = len(names) if len(names) <= ROW_PANELS_MAX else 2
     figure, panels = panel_grid(ceil(len(names) / columns), columns)
-    styles = [style_of_line(order, len(series), joined=False) for order in range(len(series))]
+    styles = [
+        style_of_line(order, len(series), joined=False)
+        | {"markersize": nested_marker_size(order, len(series))}
+        for order in range(len(series))
+    ]
     for each, label in zip(found, labels, strict=True):
         order = series.index(label)
         shifted = x._replace(shift=CATEGORY_WIDTH * ((order + 0.5) / len(series) - 0.5))
