@@ -26,7 +26,7 @@ from decmesh.studies.study.groups import is_lower_bound, is_valid
 from decmesh.studies.study.intervals import PASSED, Pairs, difference_interval
 from decmesh.studies.study.outages import misses_outage
 from decmesh.studies.study.repeats import SEED, is_repeat, runs_by_point
-from decmesh.studies.study.row_judgement import STATUS
+from decmesh.studies.study.row_judgement import FELL_LATER, STATUS, count_with
 from decmesh.studies.study.task import Row
 from decmesh.tabular.confidence import CONFIDENCE, MEAN_SAMPLES_MIN, mean_bounds
 from plant_server.session.record import FELL
@@ -148,6 +148,8 @@ def _flaw(run: Row, name: str) -> str | None:
         return "an error"
     if run["ending"] == FELL and not measure_of(name).is_outcome:
         return "a fall"
+    if count_with([run], FELL_LATER):
+        return "a fall after the end"
     if misses_outage(run, name):
         return "a missed outage"
     if run.get(name) is None:

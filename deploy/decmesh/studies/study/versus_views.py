@@ -156,7 +156,8 @@ def versus_drawing(versus: Versus, found: Sequence[Difference], scenario: str) -
 
 
 def _label(name: str) -> AxisLabel:
-    return AxisLabel("Runs that pass", PERCENT) if name == PASSED else measure_label(name)
+    rates = {PASSED: "Runs that pass", "fell": "Runs that fall"}
+    return AxisLabel(rates[name], PERCENT) if name in rates else measure_label(name)
 
 
 def _draw(axes: Axes, place: float, found: Difference, style: dict[str, Any]) -> None:

@@ -7,6 +7,8 @@ import pytest
 
 from decmesh.cli.table_layout import natural_width
 from decmesh.studies.study.design import Versus
+from decmesh.studies.study.requirements import EVIDENCE
+from decmesh.studies.study.row_judgement import FELL_LATER
 from decmesh.studies.study.versus import Bound, Conclusion, differences
 from decmesh.studies.study.versus_views import versus_table
 
@@ -32,6 +34,7 @@ def compared(baseline, others, *, name="energy_j", **last):
     "last",
     [
         {"ending": "fell"},
+        {EVIDENCE: {FELL_LATER: True}},
         {"ending": "failed"},
         {"ending": "diverged"},
         {"energy_j": None},
