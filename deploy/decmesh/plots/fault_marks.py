@@ -1,6 +1,7 @@
 """Faults and disturbances on a time plot: shaded intervals, with labels above the data."""
 
 from collections.abc import Sequence
+from typing import Any
 
 import numpy as np
 from matplotlib.axes import Axes
@@ -14,6 +15,8 @@ LABELS_MAX = 5
 LABEL_SIZE = 6.0
 ROW_IN, GAP_IN = 0.1, 0.03
 COLOUR, SHADE, OUTAGE_SHADE = "#882255", "#f6e8ef", "#cccccc"
+HALO = {"facecolor": "white", "edgecolor": "none", "pad": 0.3}
+"""The background of a label, behind which the lines of other faults pass."""
 
 
 def label_rows(faults: Sequence[Fault]) -> int:
@@ -28,11 +31,16 @@ def mark_faults(axes: Axes, run: Trajectory, faults: Sequence[Fault], rows: int)
     plot_in, height_in = (pixels / axes.figure.dpi for pixels in axes.bbox.size)
     row_share = ROW_IN / height_in
     low, high = axes.get_ylim()
-    axes.set_ylim(low, low + (high - low) / max(1.0 - rows * row_share, 0.25))
-    full_height = axes.get_xaxis_transform()
+    data_share = max(1.0 - rows * row_share, 0.25)
+    axes.set_ylim(low, low + (high - low) / data_share)
+    # The shades end below the labels, which the stripes of a trace would make hard to read.
+    below_labels: dict[str, Any] = {
+        "yrange": (0.0, data_share),
+        "transform": axes.get_xaxis_transform(),
+    }
     for shade, stops_frames in ((SHADE, False), (OUTAGE_SHADE, True)):
         if shaded := _shaded_s(run, [each for each in faults if each.stops_frames == stops_frames]):
-            axes.broken_barh(shaded, (0, 1), transform=full_height, color=shade, lw=0, zorder=-1)
+            axes.broken_barh(shaded, color=shade, lw=0, zorder=-1, **below_labels)
     for row, (tick, text) in enumerate(_labels(run, faults)):
         time_s = max(tick, run.start_tick) * run.tick_s
         _label(axes, time_s, 1.0 - row * row_share, text, plot_in)
@@ -80,5 +88,6 @@ def _label(axes: Axes, time_s: float, top: float, text: str, plot_in: float) -> 
         color=COLOUR,
         ha="left" if on_right else "right",
         va="top",
+        bbox=HALO,
         annotation_clip=False,
     )

@@ -55,6 +55,8 @@ def test_many_labels_are_counted_and_stay_inside_the_plot_above_the_curves():
     for box in (text.get_window_extent() for text in axes.texts if text.get_color() == COLOUR):
         assert axes.bbox.x0 <= box.x0 < box.x1 <= axes.bbox.x1
         assert highest < box.y0 < box.y1 <= axes.bbox.y1
+        (shade,) = axes.collections
+        assert shade.get_paths()[0].get_extents(shade.get_transform()).y1 < box.y0 + 1.0
 
 
 @pytest.mark.parametrize(("events", "first_s"), [(PLUG, 0.5), ("", np.inf)])

@@ -75,7 +75,7 @@ def test_the_plots_name_the_longest_outages_and_set_them_apart_from_delays(folde
     assert [text.xy[0] for text in labels[1:4]] == pytest.approx([0.6, 1.3, 1.6])
     assert [to_hex(each.get_facecolor()) for each in axes.collections] == [SHADE, OUTAGE_SHADE]
     kinds = [span.kind for span in run.analysis.spans]
-    assert (kinds.count(SpanKind.CUT), kinds.count(SpanKind.FAULTS)) == (len(LOST), 1)
+    assert (kinds.count(SpanKind.CUT), kinds.count(SpanKind.DELAY)) == (len(LOST), 1)
 
 
 def test_the_live_page_draws_outages_like_cuts(folder):

@@ -7,7 +7,7 @@ checks read the fault log.
 
 from collections.abc import Iterable, Iterator
 from enum import StrEnum
-from itertools import chain, count, groupby
+from itertools import groupby
 from typing import NamedTuple
 
 from decmesh.metrics.injected.boots import STARTING
@@ -32,7 +32,15 @@ from decmesh.scenario.messages.link_notes import link_notes, trace_advice
 from decmesh.tabular.column_statistics import matching_spans
 from plant_server.session.record import COMPLETE
 from protocol.robot.event_text import PARTITIONED, EventFormatter, ProblemEvent, describe_sides
-from protocol.robot.events import Admission, BoardFault, LinkRequest, Sides
+from protocol.robot.events import (
+    PERFECT,
+    Admission,
+    BoardFault,
+    LinkParameters,
+    LinkRequest,
+    Pairs,
+    Sides,
+)
 from protocol.robot.link_traces import TRACE
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import FAIL_OPERATIONAL, State
@@ -42,7 +50,11 @@ class SpanKind(StrEnum):
     """The kind of a timeline span."""
 
     CUT = "cut"
+    LOSS = "loss"
+    DELAY = "delay"
+    LOSS_AND_DELAY = "loss and delay"
     FAULTS = "faults"
+    """Any other fault of a link, a sensor or a motor."""
     ABSENT = "no board"
     BOOT = STARTING
     SYNCING = "syncing"
@@ -56,6 +68,7 @@ class SpanKind(StrEnum):
     """An instantaneous event, whose span has zero length."""
 
 
+LANES_PER_ITEM_MAX = 6
 SPAN_KINDS = {
     FaultKind.PUSH: SpanKind.PUSH,
     FaultKind.SUPPORT: SpanKind.SUPPORT,
@@ -99,10 +112,9 @@ class EventEntry(NamedTuple):
 def timeline(trajectory: Trajectory) -> list[Span]:
     """Return the spans within the time range, by lane: links, boards, partitions, stimuli."""
     start, end = trajectory.start_tick, trajectory.end_tick
-    requested = (each.fault for each in faulty_links(trajectory))
-    links = (_span(fault) for fault, _ in merged_faults(trajectory, requested, same_end=True))
     spans = [
-        *_in_free_lanes([*sorted(_trace_spans(trajectory)), *links]),
+        *sorted(_trace_spans(trajectory)),
+        *_link_spans(trajectory),
         *_board_spans(trajectory),
         *map(_span, sensor_faults(trajectory)),
         *map(_span, motor_faults(trajectory)),
@@ -113,32 +125,58 @@ def timeline(trajectory: Trajectory) -> list[Span]:
         span._replace(
             first_tick=max(span.first_tick, start), end_tick=min(max(span.end_tick, start), end)
         )
-        for span in spans
+        for span in _in_free_lanes(spans)
         if _in_range(trajectory, span.first_tick) or span.first_tick < start < span.end_tick
     ]
 
 
 def _trace_spans(run: Trajectory) -> Iterator[Span]:
     """Yield the outages of the traces, and the other times in which they delay or lose frames."""
-    yield from (_span(each.fault) for each in faulty_traces(run))
+    for outage in faulty_traces(run):
+        yield _span(outage.fault)._replace(lane=_trace_lane(run, outage.pairs), label="")
     for pairs, samples in fault_history(run).links.requests.samples.items():
         within = (each for each in samples if each.first_tick < run.end_tick)
-        for poor in (list(group) for is_poor, group in groupby(within, _is_poor) if is_poor):
-            ticks = poor[0].first_tick, min(poor[-1].end_tick, run.end_tick)
-            yield Span(links_text(run, pairs), *ticks, SpanKind.FAULTS, TRACE)
+        for kind, group in groupby(within, _sample_kind):
+            if kind is not None:
+                alike = list(group)
+                ticks = alike[0].first_tick, min(alike[-1].end_tick, run.end_tick)
+                yield Span(_trace_lane(run, pairs), *ticks, kind, "")
 
 
-def _is_poor(sample: LinkInterval) -> bool:
-    """Return whether a sample delays or loses frames without being part of an outage."""
-    return any(sample.values.values()) and sample.values["loss"] < 1.0
+def _trace_lane(run: Trajectory, pairs: Pairs) -> str:
+    """The lane names the trace, because most of its spans are too short for a label."""
+    return f"{links_text(run, pairs)}: {TRACE}"
+
+
+def _sample_kind(sample: LinkInterval) -> SpanKind | None:
+    """Return None for a sample that is perfect or part of an outage."""
+    return _link_kind(PERFECT._replace(**sample.values)) if sample.values["loss"] < 1.0 else None
+
+
+def _link_spans(run: Trajectory) -> Iterator[Span]:
+    """Yield the requested link faults."""
+    parameters = [(each.fault, each.parameters) for each in faulty_links(run)]
+    kinds = {fault: _link_kind(link) for fault, link in parameters}
+    for fault, parts in merged_faults(run, (fault for fault, _ in parameters), same_end=True):
+        span, kind = _span(fault), kinds[parts[0]]
+        yield span if kind is None or fault.stops_frames else span._replace(kind=kind)
+
+
+def _link_kind(link: LinkParameters) -> SpanKind | None:
+    """Return whether a link loses frames, delays them or does both; None if it does neither."""
+    delays = link.delay_ticks or link.jitter_ticks or link.reorder
+    if link.loss or link.burst_start:
+        return SpanKind.LOSS_AND_DELAY if delays else SpanKind.LOSS
+    return SpanKind.DELAY if delays else None
 
 
 def _in_free_lanes(spans: Iterable[Span]) -> Iterator[Span]:
-    """Give simultaneous faults of the same links a lane each."""
+    """Give simultaneous spans of the same item a lane each. The last lane takes the rest."""
     end_ticks: dict[str, int] = {}
     for span in spans:
-        lanes = chain([span.lane], (f"{span.lane} ({number})" for number in count(2)))
-        lane = next(each for each in lanes if end_ticks.get(each, 0) <= span.first_tick)
+        lanes = span.lane, *(f"{span.lane} ({n})" for n in range(2, LANES_PER_ITEM_MAX + 1))
+        free = (each for each in lanes if end_ticks.get(each, span.first_tick) <= span.first_tick)
+        lane = next(free, lanes[-1])
         end_ticks[lane] = span.end_tick
         yield span._replace(lane=lane)
 

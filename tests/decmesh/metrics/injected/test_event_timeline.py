@@ -54,7 +54,7 @@ def test_a_cut_does_not_interrupt_the_initial_link_faults() -> None:
     by_lane = lanes(run("storm"))
     spans = [*by_lane["all links"], *by_lane["knee-hip"]]
     assert [(span.first_tick, span.end_tick, span.kind) for span in spans] == [
-        (0, 10_000, SpanKind.FAULTS),
+        (0, 10_000, SpanKind.LOSS_AND_DELAY),
         (800, 1000, SpanKind.CUT),
     ]
     assert "loss 10 %" in spans[0].label
@@ -131,6 +131,39 @@ def test_healing_ends_all_link_fault_spans() -> None:
         ("all links", 200, 300, "delay 3 ms"),
         ("ankle → knee", 100, 300, "loss 50 %"),
     ]
+
+
+@pytest.mark.parametrize(
+    ("changes", "kind"),
+    [
+        ({"loss": 0.5}, SpanKind.LOSS),
+        ({"burst_start": 0.1}, SpanKind.LOSS),
+        ({"delay_ticks": 2.0}, SpanKind.DELAY),
+        ({"jitter_ticks": 2.0}, SpanKind.DELAY),
+        ({"loss": 0.5, "delay_ticks": 2.0}, SpanKind.LOSS_AND_DELAY),
+        ({"duplicate": 0.5}, SpanKind.FAULTS),
+        ({"cut": 1.0, "loss": 0.5}, SpanKind.CUT),
+    ],
+)
+def test_a_link_fault_has_the_kind_of_its_effect(changes: dict[str, float], kind: SpanKind) -> None:
+    trajectory = replace(run("paper", "run.duration_s=0.5"), events=[(9, LinkChange((), changes))])
+    assert [span.kind for span in timeline(trajectory)] == [kind]
+
+
+def test_a_trace_has_a_lane_with_its_delays_losses_and_outages() -> None:
+    trace = "link.trace=[[0, 2, 0], [0.01, 1, 0], [0.02, 0, 0.1], [0.03, 0, 1], [0.04, 0, 0]]"
+    by_lane = lanes(run("paper", "run.duration_s=0.05", trace))
+    assert [span[1:4] for span in by_lane["all links: trace"]] == [
+        (0, 20, SpanKind.DELAY),
+        (20, 30, SpanKind.LOSS),
+        (30, 40, SpanKind.CUT),
+    ]
+
+
+def test_simultaneous_pushes_get_a_bounded_number_of_lanes() -> None:
+    pushes: list[tuple[int, Event]] = [(tick, Push(2, 1.0, 100)) for tick in range(10)]
+    by_lane = lanes(replace(run("paper", "run.duration_s=0.5"), events=pushes))
+    assert [len(spans) for spans in by_lane.values()] == [1, 1, 1, 1, 1, 5]
 
 
 def test_sensor_fault_lasts_until_it_expires_or_is_replaced() -> None:
