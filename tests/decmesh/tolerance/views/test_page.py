@@ -63,3 +63,11 @@ def test_the_type_column_appears_only_if_a_failure_has_a_type(fault) -> None:
     html = stress_page(result(tolerance=rows)).html()
     assert ("Type" in re.findall(r"<th .*?>(.*?)</th>", html)) == bool(fault)
     assert '<th class="short">Failure</th><th class="n">Runs</th>' in html
+
+
+@pytest.mark.slow
+def test_the_counts_of_runs_are_explained_below_their_tables() -> None:
+    sections = stress_page(result(tolerance=[failing_row("unplug", "hip", 0.25)])).sections
+    failures, unplugs = sections[0].blocks[:2]
+    assert "Runs" in dict(failures.notes).keys() & failures.header
+    assert [*dict(unplugs.notes)] == [*unplugs.header[1:]]
