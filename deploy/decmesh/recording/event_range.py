@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from decmesh.recording.time_range import EXCERPT
+from decmesh.recording.time_range import EXCERPT, IN_RANGE
 from protocol.robot.events import Event
 from protocol.robot.scenario import Scenario
 
@@ -33,6 +33,13 @@ class EventRange:
     def is_excerpt(self) -> bool:
         """Whether a time range omits part of the recording."""
         return self.start_tick > 0 or self.ending == EXCERPT
+
+    def scoped(self, finding: str) -> str:
+        """Limit a finding to the time range, if there is one.
+
+        The rows of a range cannot show the first, last or longest of anything in the whole run.
+        """
+        return f"{IN_RANGE}, {finding}" if self.is_excerpt else finding
 
     def may_be_earlier(self, tick: int) -> bool:
         """Return whether a state that is first seen in a tick may precede the time range."""

@@ -11,6 +11,8 @@ from protocol.wire.frames import TICK_MAX
 ALL_TICKS = range(TICK_MAX)
 EXCERPT = "excerpt"
 """The termination reason of a time range that ends before the run does."""
+IN_RANGE = "in the time range"
+"""The words that mark a statement as one that need not hold for the whole run."""
 
 
 class TimeRange(NamedTuple):

@@ -173,6 +173,7 @@ class Opening:
     reason: str = ""
     """The main reason for the verdict."""
     requirements: Sequence[RequirementResult] = ()
+    """All except the one whose message is the `reason`."""
     faults: Sequence[tuple[str, str]] = ()
     """The time and the text, with the effects, of the main faults, disturbances and plugs."""
     further_faults: int = 0
@@ -216,6 +217,8 @@ class Page:
     """The rounds and latency of all runs of a comparison, or the reason for their absence."""
     motion_files: Sequence[str] = ()
     """The names of the animation and the stills, which are in the folder of the page."""
+    scope: str = ""
+    """The words that limit each heading to a time range; empty for whole runs."""
 
     def is_open(self, section: Section) -> bool:
         """Return whether a section of a comparison is unfolded at first."""

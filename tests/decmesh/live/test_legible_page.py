@@ -167,3 +167,5 @@ def test_a_failed_baseline_is_explained_once_and_shows_both_torques(browser, tmp
         browser.resize(1366, 650)
         browser.screenshot()
         assert page.texts(".tl-choice [aria-pressed=true]") == ["law_nm", "baseline_nm"]
+        page.click("[data-next=event]")
+        page.wait_for(".events [aria-current]", "first mismatch of hip's law and its baseline")

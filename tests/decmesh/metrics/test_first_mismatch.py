@@ -20,6 +20,7 @@ from decmesh.report.runs import read_runs
 from decmesh.scenario.load import load
 from decmesh.text.overview import Advice, labelled_grid
 from tests.commands import decmesh as command
+from tests.decmesh.report.pages import report_html
 
 LAWS = """
 import decmesh
@@ -118,6 +119,64 @@ def test_a_time_range_invents_no_first_mismatch_and_no_start(scenario: Path) -> 
     legend = baseline_chart(late, "hip").axes[0].get_legend()
     assert legend
     assert legend.get_texts()[-1].get_text().startswith("already differ")
+
+
+def saved_run(scenario: Path, *requirements: str) -> Path:
+    result = decmesh.run(scenario, set={"require": [*requirements]}, follow_up=False)
+    return result.save(scenario.with_name("run"))
+
+
+def legend_of(folder: Path, *range_s: float) -> str:
+    (run,) = read_runs([folder], TimeRange(*range_s))
+    legend = baseline_chart(run, "hip").axes[0].get_legend()
+    assert legend
+    return legend.get_texts()[-1].get_text()
+
+
+@pytest.mark.slow
+def test_a_time_range_offers_no_limit_and_marks_its_firsts(scenario: Path) -> None:
+    """The laws differ by 2.4 N m at first, and by 0.15 N m from 0.1 s on."""
+    offsets = "(2.4 * (20 <= seen.tick < 40) + 0.15 * (seen.tick >= 100)) * bool(self.offset)"
+    laws = LAWS.replace("self.offset * (seen.tick >= 100)", offsets)
+    scenario.with_name("ported_laws.py").write_text(laws)
+    folder = saved_run(scenario, LIMIT)
+    assert ACCEPTED in decmesh.load(folder).requirements[0].message
+    for start_s, end_s in (0.07, None), (0.07, 0.15), (None, 0.15):
+        message = decmesh.load(folder, start_s=start_s, end_s=end_s).requirements[0].message
+        assert message.startswith(f"{LIMIT} is violated in the time range: ")
+        assert message.endswith("take a new limit from its result")
+        assert "require = " not in message
+        assert "; in the time range, the laws part at " in message
+        assert "; in the time range, the first signal to differ is " in message
+    assert legend_of(folder) == "first mismatch at 0.02 s"
+    assert legend_of(folder, 0.07) == "in the time range, first mismatch at 0.1 s"
+
+
+@pytest.mark.slow
+def test_a_stopped_run_offers_no_limit(scenario: Path) -> None:
+    robot = decmesh.Robot(scenario, set={"require": [LIMIT]})
+    robot.step(150)
+    message = robot.result().requirements[0].message
+    assert "the laws part at 0.1 s" in message
+    assert "require = " not in message
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("requirements", "ticks"), [([], [100]), ([LIMIT], [100]), (["hip.mismatch_nm <= 5"], [])]
+)
+def test_playback_has_an_event_where_the_report_has_its_mark(scenario, requirements, ticks):
+    folder = saved_run(scenario, *requirements)
+    events = RecordedRun("run", read_recording(folder)).events()
+    assert [event.tick for event in events if "mismatch" in event.words] == ticks
+    assert legend_of(folder) == ("first mismatch at 0.1 s" if ticks else "baseline")
+
+
+@pytest.mark.slow
+def test_the_report_has_the_message_of_each_requirement_once(scenario: Path) -> None:
+    html = report_html(saved_run(scenario, LIMIT, "fell == 1", "fell == 0"))
+    for text in "the laws part", "fell == 1 is violated", "fell == 0 is met":
+        assert html.count(text) == 1
 
 
 @pytest.mark.slow

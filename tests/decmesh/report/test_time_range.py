@@ -6,11 +6,16 @@ from pathlib import Path
 
 import pytest
 
+from decmesh import load
 from decmesh.live.recorded_run import RecordedRun
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.leaderless_text import final_stretches
 from decmesh.plots.figures import encode_figure
 from decmesh.recording.time_range import EXCERPT, TimeRange
 from decmesh.report.compose import compose
 from decmesh.report.runs import analyse_recording, read_runs
+from protocol.robot.events import BoardFault
+from protocol.robot.states import FaultCode
 from tests.commands import decmesh
 from tests.decmesh import recordings
 
@@ -87,9 +92,13 @@ def test_the_report_links_to_its_animation_and_stills(folder, tmp_path):
     assert all((out / link).is_file() for link in links)
 
 
-def page_between(first_tick, end_tick, *scenario):
+def part_between(first_tick, end_tick, *scenario):
     part = replace(recordings.run(*scenario).rows(slice(first_tick, end_tick)), ending=EXCERPT)
-    part = replace(part, events=[each for each in part.events if each[0] < end_tick])
+    return replace(part, events=[each for each in part.events if each[0] < end_tick])
+
+
+def page_between(first_tick, end_tick, *scenario):
+    part = part_between(first_tick, end_tick, *scenario)
     return compose([analyse_recording(recordings.recording(part), "part")])[0]
 
 
@@ -131,7 +140,7 @@ def test_a_collapse_before_the_range_is_not_dated(first_tick, verb):
 )
 def test_a_requirement_without_a_value_in_the_range_is_inconclusive(text):
     (opening,) = page_between(410, 490, *CUT, f'require=["{text}"]').openings
-    assert opening.verdict == opening.requirements[0].status.name == "INCONCLUSIVE"
+    assert opening.verdict == "INCONCLUSIVE"
     assert f"{text} is inconclusive: the time range" in opening.reason
 
 
@@ -139,7 +148,8 @@ def test_a_requirement_without_a_value_in_the_range_is_inconclusive(text):
 def test_a_wait_that_outlasts_the_range_violates_only_a_lower_limit(limit_ms, verdict):
     (opening,) = page_between(0, 450, *CUT, f'require=["leader_max_ms <= {limit_ms}"]').openings
     assert opening.verdict == verdict
-    assert "did not reach its end" not in opening.requirements[0].message
+    assert f"leader_max_ms <= {limit_ms} is" in opening.reason
+    assert "did not reach its end" not in opening.reason
 
 
 def test_a_range_between_two_elections_counts_its_leaders():
@@ -153,3 +163,51 @@ def test_a_range_that_begins_during_a_boot_has_the_outage_of_the_whole_run():
     whole, part = (page_between(tick, 990, *robot).openings[0].faults for tick in (0, 500))
     assert part[0][0] == whole[0][0] == "0.2 to 0.3 s"
     assert part[0][1].partition("all agree")[2] == whole[0][1].partition("all agree")[2] != ""
+
+
+def test_every_heading_of_a_range_names_its_scope(runs):
+    whole, part = (compose([run])[0].html() for run in runs)
+    headings = re.findall(r"<h2>(.*?)</h2>", part) + re.findall(r'"faults.*?"><b>(.*?)</b>', part)
+    assert len(headings) > 8
+    assert [text for text in headings if "in the time range" not in text] in ([], ["Note:"])
+    assert "in the time range" not in whole
+
+
+def test_the_warnings_of_a_range_name_their_scope(folder):
+    assert not any("time range" in each.message for each in load(folder).verdicts)
+    warnings = load(folder, start_s=3.05).verdicts
+    assert warnings
+    assert all(each.finding.startswith("in the time range, ") for each in warnings)
+
+
+def test_a_failure_before_the_range_is_not_placed_in_it():
+    part = part_between(500, 900, *CUT)
+    crash = 100, BoardFault(2, FaultCode.CONTROLLER_NO_TORQUE, "an error")
+    warnings = RunAnalysis(replace(part, events=[*part.events, crash])).verdicts
+    (finding,) = (each.finding for each in warnings if each.kind == "controller-fault")
+    assert finding.startswith("hip failed at 0.100 s")
+
+
+def test_a_result_gives_the_end_of_the_run_and_the_start_of_the_range(folder):
+    assert "complete after 10 s, 1,000 ticks from 9 s on" in repr(load(folder, start_s=9.0))
+
+
+def test_a_range_does_not_deny_the_later_effect_of_a_weak_motor():
+    weak = 'event=[{at_s=0, do="motor", joint="hip", fault="weak", share=0.001}]'
+    robot = "paper", "run.duration_s=0.3", weak
+    for run in recordings.run(*robot), part_between(0, 5, *robot):
+        assert "lost-event" not in {each.kind for each in RunAnalysis(run).verdicts}
+
+
+def test_a_range_does_not_date_a_lack_of_leaders_that_began_earlier():
+    whole = recordings.run("paper", "run.duration_s=6", 'event=[{at_s=0.2, do="cut", link="all"}]')
+    analyses = RunAnalysis(whole), RunAnalysis(whole.rows(slice(1000, 6000)))
+    starts_s = [[each.from_s for each in final_stretches(run, None)] for run in analyses]
+    assert starts_s == [[0.2], []]
+
+
+def test_a_range_does_not_deny_a_later_leader():
+    unplug = 'event=[{at_s=0.22, do="unplug", joint="hip", duration_s=0.1}]'
+    (opening,) = page_between(0, 240, "hotplug", "run.duration_s=1", unplug).openings
+    details = {each.name: each.detail for each in opening.headlines}
+    assert details["Fail-over"] == "the range ended first"

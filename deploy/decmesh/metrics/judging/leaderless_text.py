@@ -13,7 +13,6 @@ from decmesh.metrics.judging.late_elections import LONGEST_WAIT
 from decmesh.metrics.network.leaderless import Leaderless
 from decmesh.metrics.posture.indices import split_side
 from decmesh.metrics.run_metrics import RunMetrics
-from decmesh.recording.time_range import EXCERPT
 from decmesh.scenario.requirements import parse_requirement
 from protocol.counts import counted
 from protocol.robot.biped import SIDES
@@ -26,8 +25,11 @@ _ALL_KINDS = tuple(product(_STATES, SIDES))
 def final_stretches(
     run: RunMetrics, follow_up: FollowUp | None, allow: Collection[str] = ()
 ) -> tuple[Leaderless, ...]:
-    """Return the stretch that ends the follow-up, or else the run, for each leg that has one."""
-    if run.trajectory.ending == EXCERPT:
+    """Return the stretch that ends the follow-up, or else the run, for each leg that has one.
+
+    A time range has none, because the stretch may have begun before it, or end after it.
+    """
+    if run.trajectory.is_excerpt:
         return ()
     by_side = {stretch.side: _with_next_leader(stretch, run) for stretch in run.leaderless}
     if follow_up is not None:

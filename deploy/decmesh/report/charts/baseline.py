@@ -8,9 +8,8 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import MaxNLocator
 
-from decmesh.metrics.judging.first_mismatch import ALREADY, first_mismatch, limited_joint
-from decmesh.metrics.measures.mismatch import LOAD_SHARE, MISMATCH, compared_torques
-from decmesh.metrics.posture.carried_load import carried_load
+from decmesh.metrics.judging.first_mismatch import ALREADY, limited_joint, mismatch_tick
+from decmesh.metrics.measures.mismatch import compared_torques
 from decmesh.plots.drawing import INK, SEGMENT_COLOURS, time_limits_s
 from decmesh.plots.legends import add_legend
 from decmesh.plots.limit_lines import LIMIT_COLOUR, LINE, draw_limits, range_with_limits
@@ -18,7 +17,6 @@ from decmesh.plots.signal_steps import Steps, signal_steps
 from decmesh.report.charts import strips
 from decmesh.report.charts.signals import LEGEND_ROW_IN, Style, value_limits
 from decmesh.report.runs import ReportedRun
-from decmesh.scenario.requirements import Requirement
 
 PANEL_IN = 1.1
 LAW: Style = {"color": SEGMENT_COLOURS[0], "linewidth": 0.9}
@@ -46,10 +44,10 @@ def baseline_chart(run: ReportedRun, joint: str) -> Figure:
     for each in mirrored:
         apart.axhline(each.limit, **LINE)
     styles = {"law": LAW, "baseline": BASELINE}
-    if (row := marked_row(run, joint)) is not None:
-        tick = trajectory.start_tick + row
+    if (tick := mismatch_tick(trajectory, board)) is not None:
         first_s = tick * tick_s
-        label = ALREADY if trajectory.may_be_earlier(tick) else f"first mismatch at {first_s:.9g} s"
+        first = trajectory.scoped(f"first mismatch at {first_s:.9g} s")
+        label = ALREADY if trajectory.may_be_earlier(tick) else first
         styles[label] = MARK | {"marker": "^", "markersize": 4}
         for axes in (both, apart):
             axes.axvline(first_s, marker="^", markersize=4, markevery=[0], clip_on=False, **MARK)
@@ -57,16 +55,6 @@ def baseline_chart(run: ReportedRun, joint: str) -> Figure:
     handles = [Line2D([], [], **style) for style in styles.values()]
     add_legend(key, handles, [*styles], ncols=len(styles), loc="center left", borderaxespad=0.0)
     return figure
-
-
-def marked_row(run: ReportedRun, joint: str) -> int | None:
-    """Return the row in which the laws first part, by the joint's limits or else the default."""
-    trajectory = run.recording.trajectory
-    default_nm = LOAD_SHARE * carried_load(trajectory.scenario, run.joints.index(joint)).mgh_nm
-    limits = [each for each in run.limits if limited_joint(each) == joint]
-    limits = limits or [Requirement(f"{joint}.{MISMATCH}", "<=", default_nm)]
-    found = (first_mismatch(trajectory, each) for each in limits)
-    return min((first.onset for first in found if first), default=None)
 
 
 def _draw_curves(

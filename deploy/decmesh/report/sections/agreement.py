@@ -92,7 +92,7 @@ def _leader_tables(runs: Sequence[ReportedRun]) -> list[PageTable]:
         "Time to leader",
         "Time from the start of each epoch to the first correct decision, in its election or "
         "a later one, so failed elections count. If none follows, the sample is the time to "
-        "the end of the run, a lower bound; ≥ marks the figures that depend on one.",
+        "the end of the run or range, a lower bound; ≥ marks the figures that depend on one.",
         ["quantity", "p50", "p99", "max", "epochs", "lower bounds"],
         rows,
     )
