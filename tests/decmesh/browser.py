@@ -143,11 +143,13 @@ class Browser:
         """Send one mouse event; the default button is the left."""
         self.ask("Input.dispatchMouseEvent", type=kind, x=x, y=y, **{"button": "left", **details})
 
-    def press(self, key: str) -> None:
-        """Press and release one of `KEY_CODES`."""
+    def press(self, key: str, repeats: int = 0) -> None:
+        """Press one of `KEY_CODES`, hold it for some repeats, and release it."""
         details = {"key": key, "windowsVirtualKeyCode": KEY_CODES[key]}
         text = {"Enter": "\r", " ": " "}.get(key, "")
-        self.ask("Input.dispatchKeyEvent", type="keyDown", text=text, **details)
+        for count in range(1 + repeats):
+            down = {"type": "keyDown", "text": text, "autoRepeat": count > 0}
+            self.ask("Input.dispatchKeyEvent", **down, **details)
         self.ask("Input.dispatchKeyEvent", type="keyUp", **details)
 
     def type(self, text: str) -> None:
@@ -155,6 +157,13 @@ class Browser:
         for character in text:
             self.ask("Input.dispatchKeyEvent", type="keyDown", key=character, text=character)
             self.ask("Input.dispatchKeyEvent", type="keyUp", key=character)
+
+    def set_offline(self, *, offline: bool) -> None:
+        """Let all new requests fail, or succeed again."""
+        self.ask(
+            "Network.emulateNetworkConditions",
+            offline=offline, latency=0, downloadThroughput=-1, uploadThroughput=-1,
+        )  # fmt: skip
 
     def screenshot(self) -> bytes:
         """Return the window as a PNG file."""

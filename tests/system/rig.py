@@ -7,7 +7,7 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from itertools import accumulate
 from pathlib import Path
 from typing import Any
@@ -153,6 +153,27 @@ def alive(pid: int) -> bool:
         return psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
     except psutil.NoSuchProcess:
         return False
+
+
+def listening_process(port: int) -> psutil.Process:
+    """Return the descendant of this process that listens on a port."""
+    for child in psutil.Process().children(recursive=True):
+        if child.status() != psutil.STATUS_ZOMBIE and any(
+            each.status == psutil.CONN_LISTEN and each.laddr.port == port
+            for each in child.net_connections()
+        ):
+            return child
+    raise AssertionError(f"no process listens on port {port}")
+
+
+@contextlib.contextmanager
+def suspended(process: psutil.Process) -> Iterator[None]:
+    """Suspend a process for the duration of a block."""
+    process.suspend()
+    try:
+        yield
+    finally:
+        process.resume()
 
 
 def command_line(pid: int) -> list[str]:

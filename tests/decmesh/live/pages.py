@@ -18,6 +18,7 @@ NEEDS_BROWSER = pytest.mark.skipif(
     PROGRAM is None, reason="needs chromium (Debian: apt-get install chromium)"
 )
 CONSOLE = {"Runtime.consoleAPICalled", "Runtime.exceptionThrown", "Log.entryAdded"}
+CONSOLE |= {"log.entryAdded"}  # Firefox
 SLOW = ["--pace", "0.001"]
 """One tick per second, so that the page pauses the run long before it ends."""
 
@@ -112,9 +113,9 @@ def open_page(browser, address):
 class DisconnectingServer(PageServer):
     """A server that closes with its connections. The browser would keep their threads alive."""
 
-    def __init__(self, page_source):
+    def __init__(self, page_source, port=0):
         self._connections = []
-        super().__init__(page_source)
+        super().__init__(page_source, port)
 
     def process_request(self, request, client_address):
         self._connections.append(request)

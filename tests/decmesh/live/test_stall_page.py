@@ -1,24 +1,12 @@
 """The page waits for a plant that does not answer, and ends only with the plant."""
 
-import psutil
 import pytest
 
 from decmesh.launch.control_client import ControlClient, LiveError, find_rig
 from tests.decmesh.live.pages import NEEDS_BROWSER, live_run
-from tests.system.rig import eventually
+from tests.system.rig import eventually, listening_process
 
 pytestmark = [pytest.mark.slow, pytest.mark.processes, NEEDS_BROWSER]
-
-
-def plant_process(port):
-    """Return the descendant of this process that listens on a port."""
-    for child in psutil.Process().children(recursive=True):
-        if child.status() != psutil.STATUS_ZOMBIE and any(
-            each.status == psutil.CONN_LISTEN and each.laddr.port == port
-            for each in child.net_connections()
-        ):
-            return child
-    raise AssertionError(f"no process listens on port {port}")
 
 
 def test_the_page_is_live_again_after_a_stall(browser, tmp_path):
@@ -30,7 +18,7 @@ def test_the_page_is_live_again_after_a_stall(browser, tmp_path):
         page.click("#pause")
         page.wait_for("#mode", "Live")
         rig = find_rig(str(folder.resolve()))
-        plant = plant_process(rig.address(0).port)
+        plant = listening_process(rig.address(0).port)
         with ControlClient(rig) as client:
             plant.suspend()
             try:
