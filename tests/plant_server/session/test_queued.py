@@ -151,7 +151,7 @@ def test_the_status_has_the_centre_of_mass_of_a_queued_module():
 def test_a_run_that_has_ended_early_rejects_all_orders(order):
     robot = PausedRobot()
     robot.step(3)
-    robot.control.ended = True
+    robot.control.watch.ended = True
     assert robot.send(order) == {"refused": "the run has ended at tick 3"}
     assert robot.send(STATUS)["tick"] == 3
 
