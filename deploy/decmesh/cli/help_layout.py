@@ -41,10 +41,7 @@ class Command(TyperCommand):
 
     def format_help(self, ctx: Any, formatter: Any) -> None:  # noqa: ARG002 - Typer's call
         """Print the usage, the description, the arguments and the groups of options."""
-        # The name of the subcommand `study SCENARIO` is already its argument.
-        pieces = [piece for piece in argument_usage(self) if piece != self.name]
-        usage = " ".join([ctx.command_path, *pieces, "[OPTIONS]"])
-        print_help(usage, self.help or "", parameter_sections(self, ctx))
+        print(command_help(ctx, _terminal_width()))
 
 
 class Group(TyperGroup):
@@ -67,8 +64,25 @@ class Group(TyperGroup):
 
 
 def print_help(usage: str, description: str, sections: Sections) -> None:
-    """Print a help text for the width of the terminal. An example stays on one line."""
-    width = max(WIDTH_MIN, min(shutil.get_terminal_size().columns - 1, WIDTH_MAX))
+    """Print a help text for the width of the terminal."""
+    print(help_text(usage, description, sections, _terminal_width()))
+
+
+def _terminal_width() -> int:
+    return max(WIDTH_MIN, min(shutil.get_terminal_size().columns - 1, WIDTH_MAX))
+
+
+def command_help(ctx: Any, width: int) -> str:
+    """Return the help of a context's command."""
+    command = ctx.command
+    # The name of the subcommand `study SCENARIO` is already its argument.
+    pieces = [piece for piece in argument_usage(command) if piece != command.name]
+    usage = " ".join([ctx.command_path, *pieces, "[OPTIONS]"])
+    return help_text(usage, command.help or "", parameter_sections(command, ctx), width)
+
+
+def help_text(usage: str, description: str, sections: Sections, width: int) -> str:
+    """Lay out a help text for a number of columns. An example stays on one line."""
     paragraphs = inspect.cleandoc(description).split("\n\n")
     blocks = [f"Usage: {usage}"]
     blocks += [text if text.startswith("Example:") else _fill(text, width) for text in paragraphs]
@@ -79,7 +93,7 @@ def print_help(usage: str, description: str, sections: Sections) -> None:
         if rows:
             lines = (_row(term, text, term_width, width) for term, text in rows)
             blocks.append("\n".join([f"{heading}:", *lines]))
-    print(*blocks, sep="\n\n")
+    return "\n\n".join(blocks)
 
 
 def summary(command: Any) -> str:

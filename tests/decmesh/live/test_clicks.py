@@ -35,12 +35,22 @@ def five_clicks(browser, selector):
 
 def hold_enter(page, selector):
     page.each(selector, "(e.focus(), 0)")
-    key = {"key": "Enter", "windowsVirtualKeyCode": 13}
-    for count in range(4):
-        page.browser.ask(
-            "Input.dispatchKeyEvent", type="keyDown", text="\r", autoRepeat=count > 0, **key
-        )
-    page.browser.ask("Input.dispatchKeyEvent", type="keyUp", **key)
+    page.browser.press("Enter", repeats=3)
+
+
+def test_a_held_key_steps_once_and_help_is_readable(each_browser, tmp_path):
+    with live_run(each_browser, "paper", tmp_path / "run", codes=[130]) as page:
+        for key in ("Enter", " "):
+            end = page.tick() + 100
+            page.each(button("step 100"), "(e.focus(), 0)")
+            each_browser.press(key, repeats=11)
+            page.wait(f"clock.textContent.endsWith(' {end}') && /: /.test(result.textContent)")
+            page.command("pace 1000", f"paused before tick {end}")
+
+        page.command("cut --help", "Usage: decmesh cut LINK [OPTIONS]")
+        assert page.count("#result.rejected") == 0
+        assert "\n  --for TIME " in page.each("#result", "e.innerText")[0]
+        assert page.boxes("#result")[0]["height"] > 200
 
 
 def test_a_double_click_acts_once_and_separate_clicks_each_act(browser, tmp_path):

@@ -8,8 +8,10 @@ from threading import Thread
 from typing import Any
 
 import pytest
+from typer.testing import CliRunner
 
-from decmesh.cli.control.interpreter import CommandInterpreter
+from decmesh.cli.application import app
+from decmesh.cli.control.interpreter import COMMANDS, CommandInterpreter
 from decmesh.failure import FailedError
 from decmesh.live.page_sources import PlaceholderSource
 from decmesh.live.server import NOT_FOUND, PAGE, PageServer, Request, command_response
@@ -106,6 +108,8 @@ def test_port_in_use_is_reported_with_a_fix(client: Client) -> None:
         ("decmesh push 40", "Invalid value: '40'"),
         ("cut", "Missing argument 'link'."),
         ("run paper", "'run' does not act on a running robot"),
+        ("run --help", "'run' does not act on a running robot"),
+        ("help cutt", "'cutt' does not act on a running robot"),
         ("status", "'status' does not act on a running robot"),
         ("sensor knee stuck --of nose", "Invalid value for '--of'"),
         ("push '40N", "No closing quotation"),
@@ -115,3 +119,14 @@ def test_invalid_command_gets_the_command_line_error(command: str, message: str)
     """Commands that do not control a running robot are also rejected."""
     commands = CommandInterpreter(None)  # type: ignore[arg-type] # These fail before reaching a robot.
     assert command_response(commands, command)["refused"].startswith(message)
+
+
+@pytest.mark.parametrize("name", COMMANDS)
+def test_a_command_has_the_help_of_the_terminal(name: str, capsys) -> None:
+    commands = CommandInterpreter(None)  # type: ignore[arg-type] # Help needs no robot.
+    lines = [f"{name} --help", f"decmesh {name} knee -h", f"help {name}"]
+    (text,) = {commands(line) for line in lines}
+    assert f"\n  {name} " in commands("help")
+    assert capsys.readouterr().out == ""
+    terminal = CliRunner().invoke(app, [name, "-h"], prog_name="decmesh", env={"COLUMNS": "81"})
+    assert text == terminal.output.strip()

@@ -15,6 +15,6 @@ export function ignoreRepeatedClicks() {
   };
   document.addEventListener("click", ignore, { capture: true });
   document.addEventListener("keydown", (event) => {
-    if (event.repeat && event.key === "Enter" && event.target.closest(`form, ${ACTING}`) && !event.target.closest(STEPPING)) event.preventDefault();
+    if (event.repeat && event.key === "Enter" && event.target.closest(`form, ${ACTING}`)) event.preventDefault();
   });
 }
