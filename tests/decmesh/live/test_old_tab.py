@@ -6,7 +6,7 @@ import pytest
 
 from decmesh.live.lifecycle import recorded_source
 from decmesh.live.page_sources import PlaceholderSource
-from decmesh.live.server import REPLACED
+from decmesh.live.server import CRASHED, NOT_FOUND, REPLACED
 from tests.commands import decmesh
 from tests.decmesh.live.pages import NEEDS_BROWSER, DisconnectingServer, Page, open_page
 
@@ -60,5 +60,19 @@ def test_an_action_after_the_end_of_the_server_names_the_remedy(browser, server)
     server.shutdown()
     server.server_close()
     page.click("[data-action=again]")
-    page.wait_for(".outcome-error", "The connection to the server was lost. Start it again")
+    page.wait_for(".outcome-error", "The server does not answer. If decmesh has exited, run")
+    page.wait_for("#mode", "No answer")
+    with DisconnectingServer(PlaceholderSource("soon"), server.server_port) as successor:
+        Thread(target=successor.serve_forever, args=(0.01,), daemon=True).start()
+        page.wait_for("#notice", NOT_FOUND.decode())
+        successor.shutdown()
+    browser.open("about:blank", 1280)
+
+
+def test_a_query_that_crashes_the_server_is_reported_and_not_repeated(browser, server):
+    calls = []
+    server.page_source.routes["GET outcome"] = lambda request: calls.append(request) or 1 / 0
+    browser.open(server.address, 1280, 800)
+    Page(browser).wait_for(".outcome-error", CRASHED.decode())
+    assert len(calls) == 1
     browser.open("about:blank", 1280)
