@@ -31,7 +31,7 @@ def cases_in(path):
     ],
 )
 def test_only_a_complete_run_of_a_study_passes(row, failed, strict):
-    reasons = [["fatal", kind, kind] for kind in row.get("verdicts", "").split()]
+    reasons = [["fatal", kind, kind, ""] for kind in row.get("verdicts", "").split()]
     evidence = {"allow": ["fall", "divergence"], "reasons": reasons}
     facts = {"status": "fail" if failed else "pass", "evidence": evidence}
     cases = row_cases([row | facts], [], strict=strict)

@@ -130,7 +130,7 @@ def versus_drawing(versus: Versus, found: Sequence[Difference], scenario: str) -
     series, names = [*dict.fromkeys(labels)], [*dict.fromkeys(each.measure for each in found)]
     columns = len(names) if len(names) <= ROW_PANELS_MAX else 2
     figure, panels = panel_grid(ceil(len(names) / columns), columns)
-    styles = [
+    styles: list[dict[str, Any]] = [
         style_of_line(order, len(series), joined=False)
         | {"markersize": nested_marker_size(order, len(series))}
         for order in range(len(series))
@@ -171,7 +171,8 @@ def _draw(axes: Axes, place: float, found: Difference, style: dict[str, Any]) ->
         draw_range(axes, place, (low, high), style)
         is_supported = found.result in (Conclusion.LOWER, Conclusion.HIGHER)
         fill = style["color"] if is_supported else "white"
-        axes.plot(place, change, **style | {"markerfacecolor": fill})
+        marker: dict[str, Any] = style | {"markerfacecolor": fill}
+        axes.plot(place, change, **marker)
 
 
 def _caption(versus: Versus, found: Sequence[Difference], scenario: str) -> Iterator[str]:
