@@ -16,7 +16,7 @@ from tests.decmesh.browser import MIDDLE
 
 PROGRAM = next(filter(None, map(shutil.which, ("firefox-esr", "firefox"))), None)
 NEEDS_FIREFOX = pytest.mark.skipif(PROGRAM is None, reason="needs Firefox (Debian: firefox-esr)")
-KEY_VALUES = {"Enter": "\ue006", " ": " "}
+KEY_VALUES = {"Enter": "\ue006", "Escape": "\ue00c", " ": " "}
 
 
 class Firefox:

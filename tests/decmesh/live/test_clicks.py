@@ -51,6 +51,9 @@ def test_a_held_key_steps_once_and_help_is_readable(each_browser, tmp_path):
         assert page.count("#result.rejected") == 0
         assert "\n  --for TIME " in page.each("#result", "e.innerText")[0]
         assert page.boxes("#result")[0]["height"] > 200
+        page.click("#line")
+        each_browser.press("Escape")
+        assert page.texts("#result") == [""]
 
 
 def test_a_double_click_acts_once_and_separate_clicks_each_act(browser, tmp_path):

@@ -42,7 +42,7 @@ def check_outage(page, outage, robot, link):
         assert page.texts("#notice")[0].startswith("The server does not answer. The page continues")
         last_tick = page.tick()
     page.wait_for("#mode", "Live")
-    page.wait_for(".events", link.partition("-")[2])
+    page.wait_for(".events", f"{link}: cut")
     eventually(lambda: page.tick() > last_tick)
     assert not page.visible("#notice, .past-end")
 
