@@ -45,6 +45,23 @@ def test_a_trace_is_a_fault_from_its_first_delay(first_delay_ms, first_tick):
     ]
 
 
+@pytest.mark.parametrize("seed", range(12))
+def test_a_trace_has_the_span_of_its_recording_at_every_tick(seed):
+    rng = Random(seed)
+    samples = [(0, 0), (0, 0), (2, 0), (0, 0.1), (0, 1)]
+    rows = [[i / 100, *rng.choice(samples)] for i in range(6)]
+    source = native_spool("paper", "run.duration_s=0.06", f"link.trace={rows}")
+    live, events = LiveFaults(source.scenario), events_of(source)
+    for tick in range(5, 60, 10):
+        live.add(each for each in events if tick - 10 <= max(each[0], 0) < tick)
+        poor = [10 * i for i, (_, *values) in enumerate(rows) if any(values) and 10 * i < tick]
+        spans = fault_spans.fault_spans(live.since(0), tick)
+        expected = [(poor[0], min(poor[-1] + 10, tick))] if poor else []
+        assert [span[:2] for span in spans if span.kind == "link"] == expected
+    recorded = faults_in_range(trajectory(source.scenario, source.ticks, source.outcome))
+    assert [(f.first_tick, min(f.end_tick, tick)) for f in recorded if f.is_trace] == expected
+
+
 def test_a_running_robot_lists_the_faults_and_outages_of_its_recording():
     source = traced(50)
     live = LiveFaults(source.scenario)

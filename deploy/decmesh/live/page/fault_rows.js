@@ -51,10 +51,13 @@ function firstFit(bars, lane) {
 /**
  * Return the entries of each row. The lane reaches from pixel `first` to `last`, and `measure` gives the width of a label.
  * The order of time keeps a growing bar in its row. If that leaves some faults without a name, outages get theirs first, and then the longest.
+ * A name is repeated only after all others, so that the many outages of a trace do not hide a single fault.
  */
 export function faultRows(bars, lane) {
   const rows = firstFit(bars, lane);
   if (rows.flat().length === bars.length) return rows;
   const ticks = ({ fault: [first, end] }) => end - first;
-  return firstFit(bars.toSorted((a, b) => isOutage(b.fault) - isOutage(a.fault) || ticks(b) - ticks(a)), lane);
+  const ranked = bars.toSorted((a, b) => isOutage(b.fault) - isOutage(a.fault) || ticks(b) - ticks(a));
+  const alike = [...Map.groupBy(ranked, ({ fault: [, , name] }) => name).values()];
+  return firstFit([...alike.map(([bar]) => bar), ...alike.flatMap((named) => named.slice(1))], lane);
 }
