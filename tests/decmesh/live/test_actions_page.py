@@ -30,8 +30,11 @@ def test_the_command_line_covers_no_action_on_a_phone(browser, tmp_path):
             assert page.texts("#result")[0].endswith("is too large; use at most ±183.3deg")
             check_inside(page.boxes("#banner"), window)
             assert page.texts("#banner") == page.texts("#result")
-            for top in range(0, 1000, 100):
+            for top in (20, *range(0, 1000, 100)):
                 browser.evaluate(f"scrollTo(0, {top}), 0")
+                (banner,) = page.boxes("#banner")
+                check_inside([banner], window)
+                assert not any(overlap(banner, box) for box in page.boxes("#bar > *"))
                 (footer,) = page.boxes("#console")
                 assert not any(overlap(footer, box) for box in page.boxes(".actions, .drawing"))
             page.each("[name=angle]", "e.value = 5")
