@@ -155,7 +155,9 @@ def live_run(browser, scenario, folder, *options, codes=(), realtime=False):
     argv = ["run", scenario, "--live", "--out", str(folder), *clock, *options]
     with start_decmesh(*argv, stderr=subprocess.PIPE) as launcher:
         try:
-            with open_page(browser, launcher.stderr.readline().strip()) as page:
+            # The notes on a trace come before the address.
+            address = next(line for line in launcher.stderr if line.startswith("http"))
+            with open_page(browser, address.strip()) as page:
                 if not realtime:
                     page.pause()
                 yield page
