@@ -1,4 +1,4 @@
-// Chooses the plots to show. A plot is never squeezed: those that do not fit are off until the user turns them on.
+// Chooses the plots to show. Several plots are never squeezed: those that do not fit are off until the user turns them on.
 // Recordings side by side show the same plots.
 
 import { element } from "./chart.js";
