@@ -41,7 +41,6 @@ MODULES = {
     "scenarios": "scenarios check",
 }
 """The commands of each module in `decmesh.cli`. Any other command has a module of its name."""
-HELP_OPTIONS = ["--help", "-h"]
 ATTRIBUTES = {"help": "show_help", "import": "import_robot", "study": "app", "measure": "app"}
 """The function or Typer application of each command that is not named like its function."""
 _MODULE_OF = {name: module for module, names in MODULES.items() for name in names.split()}

@@ -18,6 +18,7 @@ from decmesh.cli.options.repeated_lists import repeated_list_notes
 from decmesh.cli.unknown_names import COMMAND_WORDS, suggested_name
 from protocol.process.streams import one_line
 
+HELP_OPTIONS = ["--help", "-h"]
 WIDTH_MIN, WIDTH_MAX = 50, 100
 TERM_WIDTH_MAX = 20
 """A longer option has a line of its own, so that it does not narrow all descriptions."""

@@ -73,6 +73,6 @@ def test_events_stay_in_a_low_window_and_a_lost_server_leaves_no_leader(browser,
         page.click("[data-command^=translate]", "translate")
         check_inside(page.boxes(".log"), *page.boxes("#robots"))
         browser.evaluate("window.fetch = () => Promise.reject(new TypeError()); 0")
-        page.wait_for("#mode", "Disconnected")
-        page.wait_for(".past-end .tl-story > :first-child", "no connection")
+        page.wait_for("#mode", "No answer")
+        page.wait_for(".past-end .tl-story > :first-child", "no answer")
         assert page.count(".tl-one") == 0
