@@ -132,3 +132,20 @@ def test_samples_end_a_healed_cut_and_add_the_next_one(browser, tmp_path):
         page.wait("window.spans")
         spans = browser.evaluate("spans")
     assert spans == [[95, 121, "j1-j2 cut", "cut"], [120, 141, "j5-j6 cut", "cut"]]
+
+
+def test_samples_name_no_fault_from_the_merged_values_of_others(browser, tmp_path):
+    """A trace adds a delay to a constant loss after tick 100, where the spool ends."""
+    values = {90: "loss 10 %", 110: "loss 10 %", 120: "loss 10 %, delay 1 ms"}
+    samples = f"""Object.entries({json.dumps(values)}).map(([tick, text]) => ({{
+      tick: +tick,
+      faults: new Map([[`j1-j2 ${{text}}`, [`j1-j2: ${{text}}`, "link"]]]),
+    }}))"""
+    names = ["j1-j2: loss 10 %", "j1-j2: trace"]
+    call = f"continuedFaults({json.dumps([[0, 100, n, 'link'] for n in names])}, 100, {samples})"
+    decmesh.run("paper", set={"run.duration_s": 0.01}).save(tmp_path / "run")
+    with served_page(browser, recorded_source([tmp_path / "run"])) as page:
+        browser.evaluate(f"import('./samples.js').then((m) => (window.spans = m.{call})), 0")
+        page.wait("window.spans")
+        spans = browser.evaluate("spans")
+    assert spans == [[0, 121, name, "link"] for name in names]

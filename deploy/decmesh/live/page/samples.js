@@ -44,8 +44,9 @@ function keysOf([, , name, kind], open, sampled) {
   const alike = sampled.filter(([, [, other]]) => other === kind);
   const named = alike.filter((entry) => isNamed(name, entry));
   const keys = (named.length ? named : alike.filter((entry) => !open.some((fault) => fault[3] === kind && isNamed(fault[2], entry)))).map(([key]) => key);
-  // Samples show every cut and outage, but no push, and a trace only as its changing values.
-  return { keys, isSampled: named.length > 0 || kind === "cut" || kind === "outage" };
+  // Samples show every cut and outage, but no push, and simultaneous link faults only as their merged values.
+  const isAlone = kind !== "link" || open.filter((fault) => fault[3] === kind).length === 1;
+  return { keys, isSampled: (named.length > 0 && isAlone) || kind === "cut" || kind === "outage" };
 }
 
 /** Continue the faults that last at `endTick` for as long as the samples show them, and add those that began since. */
@@ -64,7 +65,9 @@ export function continuedFaults(faults, endTick, samples) {
     const ended = isSampled ? later.findIndex((sample) => !keys.some((key) => sample.faults.has(key))) : -1;
     return ended === 0 ? fault : fault.with(1, later.at(Math.max(ended, 0) - 1).tick + 1);
   });
-  const added = [...new Map(later.flatMap((sample) => [...sample.faults]))].flatMap(([key, texts]) => {
+  // A link shows only the worst values of its faults and its trace. Beside another such fault, only the server can name a new one.
+  const isMerged = ([, [, kind]]) => kind === "link" && open.some((fault) => fault[3] === kind);
+  const added = [...new Map(later.flatMap((sample) => [...sample.faults].filter((entry) => !isMerged(entry))))].flatMap(([key, texts]) => {
     const spans = continued([], endTick, samples, (sample) => sample.faults.has(key));
     return spans.filter(([first]) => first > later[0].tick || !listed.has(key)).map((span) => [...span, ...texts]);
   });
