@@ -146,10 +146,9 @@ def _flaw(run: Row, name: str) -> str | None:
         return None
     if not is_valid(run):
         return "an error"
-    if run["ending"] == FELL and not measure_of(name).is_outcome:
+    fell = run["ending"] == FELL and not measure_of(name).is_outcome
+    if fell or count_with([run], FELL_LATER):
         return "a fall"
-    if count_with([run], FELL_LATER):
-        return "a fall after the end"
     if misses_outage(run, name):
         return "a missed outage"
     if run.get(name) is None:
