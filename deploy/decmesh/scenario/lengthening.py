@@ -23,6 +23,16 @@ def lengthened(scenario: Scenario, ticks: int) -> Scenario:
     )
 
 
+def is_lengthened(longer: Scenario, scenario: Scenario) -> bool:
+    """Return whether a run can go on as `longer`. Leader events can postpone a late plug."""
+    if scenario.rig.late_plugs and scenario.leader_events:
+        return False
+    try:
+        return longer == lengthened(scenario, longer.run.ticks)
+    except ConflictError:
+        return False
+
+
 def can_last(scenario: Scenario, ticks: int) -> bool:
     """Return whether a scenario is valid with this duration."""
     try:
