@@ -65,7 +65,7 @@ class Stretch(NamedTuple):
 class Block:
     """T ticks of a robot with N joints and L directed links, without a roster change.
 
-    Its only commands are the steps of a trace, and only with `Detail.NUMBERS`.
+    Its only commands are the steps of a trace.
     Numbers have eight bytes. Lists are flat, tick by tick, with empty bytes for an absent board.
     Links are ordered by board, and then by neighbour.
     """

@@ -23,18 +23,23 @@ static void take_command(board_t *board, PyObject *command) {
     board->refused[REFUSED_MALFORMED]++;
 }
 
-/* Give a board what it would read from its observation. */
-static void observe(loop_t *loop, int index) {
-  board_t *board = loop->boards[index];
-  seen_t *now = &board->now;
+/* Advance an observation to this tick, without a command and with its old readings. */
+static inline void observe_roster(const loop_t *loop, int index, seen_t *now) {
   now->about.tick = loop->progress->tick;
-  now->readings = sensors_read(&loop->sensors, loop->body, index, now->about.tick, &now->roll);
   now->command_size = 0;
   for (uint32_t i = 0; i < now->neighbour_count; i++) {
     int64_t other = loop->cables[index][i].neighbour;
     int64_t incarnation = incarnation_of(loop->boards[other]);
     now->neighbours[i] = (neighbour_t){incarnation, loop->joints[other].completed_tick, 1};
   }
+}
+
+/* Give a board what it would read from its observation. */
+static void observe(loop_t *loop, int index) {
+  board_t *board = loop->boards[index];
+  seen_t *now = &board->now;
+  observe_roster(loop, index, now);
+  now->readings = sensors_read(&loop->sensors, loop->body, index, now->about.tick, &now->roll);
   if (loop->link_steps.commands != NULL)
     take_command(board, PyList_GetItem(loop->link_steps.commands, index));
 }
@@ -46,6 +51,31 @@ static void announce_bus_arrivals(loop_t *loop) {
     if (receiver != NULL)
       receiver->links[link->receiver_place].delivered_mask = (uint64_t)link->mask;
   }
+}
+
+/* The size of the readings is constant, so the sensors need not be read for this. */
+static size_t free_bytes_of(const loop_t *loop, int index) {
+  const board_t *board = loop->boards[index];
+  if (board == NULL || is_punctual(board))
+    return FRAME_BYTES_MAX;
+  seen_t next = board->now;
+  frame_t observation;
+  observe_roster(loop, index, &next);
+  encode_observation(&next, board, &observation);
+  return FRAME_BYTES_MAX - observation.size;
+}
+
+PyObject *free_command_bytes(loop_t *loop) {
+  announce_bus_arrivals(loop);
+  PyObject *sizes = PyList_New(loop->size);
+  for (int i = 0; sizes != NULL && i < loop->size; i++) {
+    PyObject *size = PyLong_FromSize_t(free_bytes_of(loop, i));
+    if (size == NULL)
+      Py_CLEAR(sizes);
+    else
+      PyList_SET_ITEM(sizes, i, size);
+  }
+  return sizes;
 }
 
 /* Compact frames round their values, so they travel encoded. Full frames travel as structs. */
@@ -81,7 +111,7 @@ static void step_board(loop_t *loop, int index) {
   bool needs_bus_order = loop->bus.rules != NULL && has_custom_servo(board);
   if (loop->detail == FRAMES || needs_bus_order) {
     frame_t observation;
-    encode_observation(board, &observation);
+    encode_observation(&board->now, board, &observation);
     if (loop->detail == FRAMES)
       log_frame(&loop->logs[OBSERVATION_LOG], &observation);
     if (needs_bus_order) /* A custom servo can read the command, which only the encoding has. */

@@ -25,20 +25,29 @@ void encode_torque(board_t *board) {
   write_torque_frame(&board->torque, &current_output(board)->torque, receipts, links);
 }
 
-/* Write the `BusOrder`, or no command if exactly the frames of the last tick have arrived. */
-static void write_command(writer_t *to, const board_t *board) {
+bool is_punctual(const board_t *board) {
+  for (uint32_t i = 0; i < board->now.neighbour_count; i++) {
+    if (board->links[i].delivered_mask != 1)
+      return false;
+  }
+  return true;
+}
+
+/* Write the command, within a `BusOrder` if the board needs one. */
+static void write_command(writer_t *to, const seen_t *now, const board_t *board) {
+  if (is_punctual(board)) {
+    write_bytes(to, now->command, now->command_size);
+    return;
+  }
   uint8_t bytes[FRAME_BYTES_MAX];
   writer_t order = {bytes, 0, sizeof bytes};
-  bool punctual = true;
   write_array(&order, 3);
   write_int(&order, BUS_ORDER_TAG);
-  write_array(&order, board->now.neighbour_count);
-  for (uint32_t i = 0; i < board->now.neighbour_count; i++) {
+  write_array(&order, now->neighbour_count);
+  for (uint32_t i = 0; i < now->neighbour_count; i++)
     write_unsigned(&order, board->links[i].delivered_mask);
-    punctual &= board->links[i].delivered_mask == 1;
-  }
-  write_bytes(&order, "", 0);
-  write_bytes(to, bytes, punctual ? 0 : order.size);
+  write_bytes(&order, now->command, now->command_size);
+  write_bytes(to, bytes, order.size);
 }
 
 /* Without a `board`, the observation has no command. */
@@ -59,7 +68,7 @@ static void write_observation(const seen_t *now, const board_t *board, frame_t *
   if (board == NULL)
     write_bytes(&to, "", 0);
   else
-    write_command(&to, board);
+    write_command(&to, now, board);
   write_array(&to, now->neighbour_count);
   for (uint32_t i = 0; i < now->neighbour_count; i++) {
     write_array(&to, NEIGHBOUR_FIELDS);
@@ -75,8 +84,8 @@ static void write_observation(const seen_t *now, const board_t *board, frame_t *
   frame->size = write_crc32(&to);
 }
 
-FLATTEN void encode_observation(const board_t *board, frame_t *frame) {
-  write_observation(&board->now, board, frame);
+FLATTEN void encode_observation(const seen_t *now, const board_t *board, frame_t *frame) {
+  write_observation(now, board, frame);
 }
 
 void encode_plain_observation(const seen_t *now, frame_t *frame) {

@@ -11,7 +11,9 @@ static inline const statement_t *current_output(const board_t *board) {
 void encode_links(board_t *board);
 /* Encode the torque frame into `board->torque`. Its receipts need `encode_links` first. */
 void encode_torque(board_t *board);
-/* Encode the observation in `board->now` as `Plant.observation` does. Call it before the tick. */
-void encode_observation(const board_t *board, frame_t *frame);
+/* Whether exactly the frames of the last tick have arrived, so that no `BusOrder` is needed. */
+bool is_punctual(const board_t *board);
+/* Encode a board's observation as `Plant.observation` does. Call it before the tick. */
+void encode_observation(const seen_t *now, const board_t *board, frame_t *frame);
 /* The same for a robot without a bus, whose observations need no board. */
 void encode_plain_observation(const seen_t *now, frame_t *frame);

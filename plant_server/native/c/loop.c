@@ -106,7 +106,8 @@ static bool apply_link_step(loop_t *loop) {
   long long tick = loop->progress->tick;
   if (steps->apply == NULL || tick < steps->tick)
     return true;
-  PyObject *result = PyObject_CallFunction(steps->apply, "L", tick), *commands;
+  PyObject *result = PyObject_CallFunction(steps->apply, "LN", tick, free_command_bytes(loop));
+  PyObject *commands;
   int is_applied;
   if (result != NULL && result != Py_None &&
       PyArg_ParseTuple(result, "pO!L", &is_applied, &PyList_Type, &commands, &steps->tick)) {

@@ -82,6 +82,8 @@ static inline int64_t incarnation_of(const board_t *board) {
   return board == NULL ? 0 : board->incarnation;
 }
 
+/* Return a list of the room for a command in each observation of this tick; NULL after an error. */
+PyObject *free_command_bytes(loop_t *loop);
 /* Step every board through the tick, deliver its link frames and pass its torque to the motor. */
 void step_boards(loop_t *loop);
 /* The same for one place, which may be empty. */

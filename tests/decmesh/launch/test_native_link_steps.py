@@ -8,6 +8,7 @@ import pytest
 from decmesh.launch.native.choice import LOOP_AVAILABLE, LOOP_VARIABLE
 from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin
+from decmesh.recording.continuation import continuation
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from module_agent.assembly import build_board
@@ -69,8 +70,11 @@ def test_trajectory_equals_that_of_the_python_loop(
     assert_same(native, simulated(scenario))
 
 
-def test_steps_need_no_python_ticks(tmp_path: Path) -> None:
+@pytest.mark.parametrize("is_repeat", [False, True])
+def test_steps_need_no_python_ticks(is_repeat: bool, tmp_path: Path) -> None:
     scenario = traced(tmp_path, 0, faults=0)
+    if is_repeat:  # A follow-up has the steps as plain commands.
+        scenario = continuation(simulated(scenario), {}, scenario.run.ticks)
     twin = Twin(scenario, build_board)
     loop, python_ticks = NativeLoop(twin), []
     while not twin.lockstep.plant.over:

@@ -31,11 +31,15 @@ pytestmark = [
 DURATION = "run.duration_s=0.3"
 """Longer than a chunk, so that frames are in transit between two blocks."""
 REPLUG = 'event=[{do="unplug",at_s=0.1,joint="hip"},{do="plug",at_s=0.2,joint="hip"}]'
+SAMPLES = [[round(0.007 * i, 3), i % 5, (0, 0, 0.3, 0, 1, 0)[i % 6]] for i in range(40)]
+TRACE = f"link=[{{trace={SAMPLES}}}]"
 RUNS = {
     **{name: (name,) for name in SHORT},
     "rare loss": ("lossy", DURATION, "link.0.loss=0.01"),
     "rare delay": ("lossy", DURATION, "link.0.loss=0", "link.0.reorder=0.02"),
     "delay": ("lossy", DURATION, "link.0.delay_ms=2", "link.0.jitter_ms=2"),
+    "trace": ("paper", DURATION, TRACE),
+    "trace and plug": ("paper", DURATION, TRACE, REPLUG, "failsafe.mode=fail-operational"),
     "quorum": ("paper", DURATION, "election.protocol=quorum"),
     "bus": ("can-fd", DURATION),
     "sparse bus": ("can-fd", DURATION, "bus.every_ticks=2", REPLUG),
@@ -134,7 +138,7 @@ def test_rejections_on_the_network_are_counted_and_are_no_difference() -> None:
     assert b'{"joint":"knee","reason":"tick","frames":3}' in messages[-1][-1][2][0]
 
 
-@pytest.mark.parametrize("name", ["storm", "sparse bus"])
+@pytest.mark.parametrize("name", ["storm", "sparse bus", "trace", "trace and plug"])
 def test_the_spool_of_the_twin_process_has_the_python_ticks(name: str, tmp_path: Path) -> None:
     scenario, file = spool(*RUNS[name]).scenario, tmp_path / "run.spool"
     run_to_spool(scenario, file, Console(None), print)
