@@ -1,6 +1,7 @@
 """`Result.measures`: the measures of a run by name."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import cached_property
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.requirements import (
@@ -16,37 +17,40 @@ from decmesh.metrics.measures.names import (
 )
 from decmesh.metrics.measures.record import Kind, Needs
 from decmesh.metrics.measures.signals import is_signal_measure, recorded_measures, undefined_reason
+from decmesh.recording.election_traffic import has_relayed_votes
 from decmesh.scenario.joint_terms import is_joint_measure
+from protocol.robot.scenario import Scenario
 
 
 class Measures(Mapping[str, float | None]):
-    """The values that requirements see. Each is computed on first access.
+    """The values that requirements see. Each is computed on access.
 
     Two groups are available only by name, and an iteration omits them: a joint's measures, which
     exist for any window, and those that would start a second simulation.
     """
 
-    def __init__(self, run: RunAnalysis) -> None:
-        self._run = run
-        self._values: dict[str, float | None] = {}
-        self._wall_names = wall_measure_names(run.trajectory.scenario)
-        names = measure_names(run.trajectory.scenario) + self._wall_names
-        listed = (name for name in dict.fromkeys(names) if not _is_unlisted(name))
-        self._names = [name for name in listed if self._obstacle(name) is None]
-        self._names += recorded_measures(run.trajectory)
+    def __init__(self, analysis_for: Callable[[Iterable[str]], RunAnalysis]) -> None:
+        """`analysis_for` returns an analysis of the run that has some measures."""
+        self._analysis_for, self._run = analysis_for, analysis_for(())
+        self._wall_names = wall_measure_names(self._run.trajectory.scenario)
+        self._known = dict.fromkeys(measure_names(self._run.trajectory.scenario) + self._wall_names)
+
+    @cached_property
+    def _names(self) -> list[str]:
+        listed = (name for name in self._known if not _is_unlisted(name) and name in self)
+        return [*listed, *recorded_measures(self._run.trajectory)]
 
     def __getitem__(self, name: str) -> float | None:
         if name not in self:
             raise KeyError(self._obstacle(name) or name)
-        if name not in self._values:
-            is_untimed = measure_of(name).kind is Kind.FAILOVER and self._run.measure(name) is None
-            self._values[name] = None if is_untimed else required_value(self._run, name)
-        return self._values[name]
+        run = self._analysis_for([name])
+        is_untimed = measure_of(name).kind is Kind.FAILOVER and run.measure(name) is None
+        return None if is_untimed else required_value(run, name)
 
     def __contains__(self, name: object) -> bool:
-        if isinstance(name, str) and _is_unlisted(name):
+        if isinstance(name, str) and (name in self._known or is_joint_measure(name)):
             return self._obstacle(name) is None
-        return name in self._names
+        return name in recorded_measures(self._run.trajectory)
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._names)
@@ -67,6 +71,15 @@ class Measures(Mapping[str, float | None]):
         except ValueError as error:
             return str(error).removeprefix(f"{text!r}: ")
         return undefined_reason(self._run.trajectory, name) if is_signal_measure(name) else None
+
+
+def needs_records(name: str, scenario: Scenario) -> bool:
+    """Return whether the trajectory of a script's run is not enough for a measure.
+
+    A second run needs the events that are still queued, and relayed votes the size of each frame.
+    """
+    entry = measure_of(name)
+    return entry.needs is Needs.SECOND_RUN or (entry.reads_traffic and has_relayed_votes(scenario))
 
 
 def _is_unlisted(name: str) -> bool:

@@ -8,6 +8,8 @@ import pytest
 import decmesh
 from decmesh.metrics.measures.names import measure_names
 from decmesh.scenario.requirements import REQUIREMENTS_MAX
+from protocol.robot.scenario import canonical
+from tests.decmesh.launch.random_robots import random_scenario
 
 pytestmark = pytest.mark.slow
 
@@ -31,6 +33,24 @@ def test_measures_equal_the_values_of_requirements(name: str, tmp_path: Path) ->
     result.save(tmp_path / "run")
     loaded = decmesh.load(tmp_path / "run").measures
     assert {name: loaded[name] for name in required} == required
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_measures_without_tick_records_equal_those_of_the_recording(seed: int, tmp_path) -> None:
+    scenario = random_scenario(seed, spare_links=seed % 3 == 1, own_timers=seed % 3 == 2)
+    (file := tmp_path / "robot.json").write_bytes(canonical(scenario))
+    result = decmesh.run(file, follow_up=False)
+    result.save(tmp_path / "run")
+    assert dict(result.measures) == dict(decmesh.load(tmp_path / "run").measures)
+
+
+def test_measures_and_requirements_decode_no_frames(monkeypatch) -> None:
+    monkeypatch.setattr("decmesh.api.result.collect", None)
+    result = decmesh.run("lossy", set={"run.duration_s": 0.3, "require": ["fell == 0"]})
+    assert dict(result.measures)["bytes_per_election"] > 0
+    assert result.requirements[0].met
+    result.require("energy_j > 0")
+    assert result.status == "pass"
 
 
 def test_an_unavailable_measure_gets_advice() -> None:
