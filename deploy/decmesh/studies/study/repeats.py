@@ -3,18 +3,48 @@
 The seeds of a point are repeats only if all of them give the same row. If just some do, they are
 independent samples with a frequent outcome, and merging them would inflate the rate of a rare one.
 The whole row is compared, because equal motion does not imply equal elections.
+
+A point that uses no randomness is known to give repeats, so only its first seed is simulated.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from decmesh.studies.study.design import Point
 from decmesh.studies.study.requirements import EVIDENCE
 from decmesh.sweep.journal import DIGEST
+from protocol.robot.scenario import Scenario
 
 SEED = "run.seed"
 REPEAT = "repeat"
 """Key in the evidence of a row, which adds no column to `runs.csv`."""
+
+
+class SharedRuns:
+    """Passes the result of one run on to the other seeds of its point. Runs have numbers."""
+
+    def __init__(self, keep: Callable[[int, dict[str, Any], Scenario], None]) -> None:
+        self._keep = keep
+        self._firsts: dict[str, int] = {}
+        self._results: dict[int, dict[str, Any]] = {}
+        self._waiting: dict[int, list[tuple[int, Scenario]]] = {}
+
+    def join(self, number: int, point: Point, scenario: Scenario) -> bool:
+        """Give a run the result of its point's first seed, now or later. False for that seed."""
+        first = self._firsts.setdefault(repr(_without_seed(point)), number)
+        if first == number:
+            return False
+        if first in self._results:
+            self._keep(number, self._results[first], scenario)
+        else:
+            self._waiting.setdefault(first, []).append((number, scenario))
+        return True
+
+    def finish(self, number: int, result: dict[str, Any], scenario: Scenario) -> None:
+        """Keep the result of a simulated run, also for the seeds that wait for it."""
+        self._results[number] = result
+        for each, own_scenario in [(number, scenario), *self._waiting.pop(number, ())]:
+            self._keep(each, result, own_scenario)
 
 
 def mark_repeats(runs: Iterable[tuple[Point, dict[str, Any]]]) -> None:

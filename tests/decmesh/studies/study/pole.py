@@ -19,6 +19,7 @@ controls = "body-sway"
 initial_deg = 3.0
 lumped_delay_ms = 1
 imu = true
+sensors = {torque_noise_nm_per_sqrt_hz = 0.01}  # Each seed then needs its own run.
 link = {name = "pole", mass_kg = 60, length_m = 1.6, com_m = 0.9}
 """
 
