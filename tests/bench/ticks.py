@@ -54,12 +54,13 @@ def group(settings: Settings) -> Group:
     ratios.append(Ratio(f"{ENCODED}, of baseline", ENCODED, "paper" + BASELINE, "ticks_per_s"))
     ticks = MUJOCO_TICKS_FACTOR * settings.ticks
     for name, engine_name in MUJOCO_ENGINES.items():
-        contenders.append(Contender(name, partial(_mujoco, engine_name, ticks)))
+        contenders.append(Contender(name, partial(mujoco_rate, engine_name, ticks)))
         ratios.append(Ratio(f"paper, of {name} (goal: 1)", "paper", name, "ticks_per_s"))
     return Group("ticks", "unrecorded runs, ticks per second of CPU time", contenders, ratios)
 
 
-def _mujoco(engine_name: str, ticks: int) -> Figures:
+def mujoco_rate(engine_name: str, ticks: int) -> Figures:
+    """Measure an engine of `MUJOCO_ENGINES` while a PD law holds the body upright."""
     engine = plant.engine_factory(engine_name, "mujoco")(plant.config())
     started_s = time.process_time()
     engine.hold_upright(ticks)
