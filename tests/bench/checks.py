@@ -1,4 +1,4 @@
-"""The CPU time and memory of `check` and of the tutorial's claim, as commands and in a script.
+"""The CPU time and memory of `check`, `doctor` and the tutorial's claim, also in a script.
 
 A script competes with one busy loop per core, because BLAS threads waste time only on a busy host.
 """
@@ -26,6 +26,7 @@ CHAIN = 'extends = "chain"\nbody.modules = 10\nrun.duration_s = 2.0\n'
 COMMANDS = {
     "the tutorial's claim": "test cables.toml --workers 1",
     "20 modules under loss": "check chain --set body.modules=20 --set link.loss=0.1",
+    "doctor": "doctor",
 }
 UNDOUBTED = {
     "test paper": "test paper --workers 1",

@@ -19,6 +19,7 @@ from decmesh.scenario.load import load
 
 SCENARIO = "paper"
 GAP = 2
+ORDER = ("wrong", "mind", "ok")
 STYLES = {"ok": "green", "mind": "yellow", "wrong": "bold red"}
 LABELS = {"ok": "ok", "mind": "warning", "wrong": "error"}
 CONCLUSIONS = {
@@ -55,10 +56,11 @@ def can_run(checks: Sequence[Check]) -> bool:
 
 
 def report(checks: Sequence[Check]) -> Group:
-    """Return the results and their fixes in columns, followed by a conclusion.
+    """Return the results and their fixes in columns, worst first, followed by a conclusion.
 
     A fix can contain a command, so it gets no line breaks; print it without cropping.
     """
+    checks = sorted(_with_one_library_line(checks), key=lambda check: ORDER.index(check.verdict))
     label_width = max(len(LABELS[check.verdict]) for check in checks) + GAP
     indent = label_width + max(len(check.about) for check in checks) + GAP
     lines: list[Table | Text] = []
@@ -70,9 +72,20 @@ def report(checks: Sequence[Check]) -> Group:
         if check.do:
             fix = f"{'':{indent}}fix: {check.do}"
             lines.append(Text(fix, style, no_wrap=True, overflow="ignore"))
-    verdicts = {check.verdict for check in checks}
-    worst = next(verdict for verdict in ("wrong", "mind", "ok") if verdict in verdicts)
+    worst = checks[0].verdict
     return Group(*lines, Text(), Text(CONCLUSIONS[worst], STYLES[worst]))
+
+
+def _with_one_library_line(checks: Sequence[Check]) -> list[Check]:
+    """Replace the libraries without a problem by their count, in the place of the first."""
+    required = doctor_checks.read_requirements()
+    healthy = [check for check in checks if check.about in required and check.verdict == "ok"]
+    found = f"{len(healthy)} of {len(required)} are recent enough; --json has their versions"
+    return [
+        Check("libraries", "ok", found) if check in healthy else check
+        for check in checks
+        if check not in healthy[1:]
+    ]
 
 
 def _network_checks() -> Iterator[Check]:
