@@ -14,14 +14,14 @@ def joint_positions_m(boards: Sequence[BoardSettings], orientations_rad: Floats)
 
     Coordinates are forward and up from the lowest joint. Child segments start at the upper end.
     """
-    return _ends_m(boards, _directions(orientations_rad))
+    return np.ascontiguousarray(_ends_m(boards, _directions(orientations_rad)).transpose(2, 0, 1))
 
 
 def _ends_m(boards: Sequence[BoardSettings], directions: Floats) -> Floats:
-    lengths_m = np.array([board.link.length_m for board in boards])
-    steps_m = lengths_m[:, None] * directions
-    ends_m = structure_of(boards).in_space([steps_m[:, segment] for segment in range(len(boards))])
-    return np.stack([np.zeros_like(ends_m[0]), *ends_m], axis=1)
+    """Return `joint_positions_m` as (N + 1, 2, S)."""
+    steps_m = [board.link.length_m * directions[i] for i, board in enumerate(boards)]
+    ends_m = structure_of(boards).in_space(steps_m)
+    return np.stack([np.zeros_like(ends_m[0]), *ends_m])
 
 
 def com_m(boards: Sequence[BoardSettings], orientations_rad: Floats, joint: int = 0) -> Floats:
@@ -31,17 +31,17 @@ def com_m(boards: Sequence[BoardSettings], orientations_rad: Floats, joint: int 
     masses_kg = np.array([boards[segment].link.mass_kg for segment in carried])
     coms_m = np.array([boards[segment].link.com_m for segment in carried])
     directions = _directions(orientations_rad)
-    ends_m = _ends_m(boards, directions)
-    lower_m = ends_m[:, [structure.parents[segment] + 1 for segment in carried]]
+    ends_m, directions = _ends_m(boards, directions), directions.take(carried, axis=0)
+    lower_m = ends_m[[structure.parents[segment] + 1 for segment in carried]]
     if joint:
-        lower_m = lower_m - lower_m[:, :1]
-    centres_m = lower_m + coms_m[:, None] * directions[:, carried]
+        lower_m = lower_m - lower_m[0]
+    centres_m = lower_m + coms_m[:, None, None] * directions
     ahead_m = np.array([boards[segment].link.com_forward_m for segment in carried])
     if ahead_m.any():
-        across = directions[:, carried][..., ::-1] * [1.0, -1.0]
-        centres_m = centres_m + ahead_m[:, None] * across
-    centre: Floats = (masses_kg[:, None] * centres_m).sum(axis=1) / masses_kg.sum()
-    return centre
+        across = directions[:, ::-1] * [[1.0], [-1.0]]
+        centres_m = centres_m + ahead_m[:, None, None] * across
+    centre_m = (masses_kg[:, None, None] * centres_m).sum(axis=0) / masses_kg.sum()
+    return np.ascontiguousarray(centre_m.T)
 
 
 def sole_ends_m(sole: FootSpec, tilt_rad: Floats) -> Floats:
@@ -51,4 +51,6 @@ def sole_ends_m(sole: FootSpec, tilt_rad: Floats) -> Floats:
 
 
 def _directions(orientations_rad: Floats) -> Floats:
-    return np.stack([np.sin(orientations_rad), np.cos(orientations_rad)], axis=-1)
+    """Return each segment's axis, (N, 2, S). NumPy is slow if the last dimension is short."""
+    by_segment_rad = np.ascontiguousarray(orientations_rad.T)
+    return np.stack([np.sin(by_segment_rad), np.cos(by_segment_rad)], axis=1)

@@ -8,8 +8,6 @@ from collections.abc import Callable, Mapping
 from functools import cached_property
 from heapq import heappop, heappush
 
-import numpy as np
-
 from decmesh.metrics.injected.intervals import NEVER
 from decmesh.recording.epochs import NOT_KNOWN, Epochs
 from decmesh.stability.vote_flood import vote_repeats
@@ -33,9 +31,9 @@ class TimelyVotes:
     def __init__(
         self, scenario: Scenario, epochs: Epochs, row: int, arrival: Callable[[Pair, int], int]
     ) -> None:
-        self._scenario, self.arrival = scenario, arrival
+        self._scenario, self.arrival, self._repeats = scenario, arrival, vote_repeats(scenario)
         self._first_tick, self.latch_tick = int(epochs.first_tick[row]), int(epochs.latch_tick[row])
-        self.members = set(np.flatnonzero(epochs.members[row]).tolist())
+        self.members = set(epochs.members[row].nonzero()[0].tolist())
         recorded = recorded_flood(epochs, row)
         self.most_urgent = min(recorded, key=recorded.__getitem__, default=min(self.members))
 
@@ -75,8 +73,7 @@ class TimelyVotes:
 
     def sending_ticks(self, informed_tick: int) -> range:
         """Return the ticks in which a board sends a vote that it has just received."""
-        end_tick = min(informed_tick + vote_repeats(self._scenario), self.latch_tick)
-        return range(informed_tick, int(end_tick))
+        return range(informed_tick, int(min(informed_tick + self._repeats, self.latch_tick)))
 
     def _first_arrival(self, pair: Pair, informed_tick: int) -> int:
         first = NEVER
