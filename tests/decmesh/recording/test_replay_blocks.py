@@ -40,6 +40,7 @@ RUNS = {
     "delay": ("lossy", DURATION, "link.0.delay_ms=2", "link.0.jitter_ms=2"),
     "trace": ("paper", DURATION, TRACE),
     "trace and plug": ("paper", DURATION, TRACE, REPLUG, "failsafe.mode=fail-operational"),
+    "trace on a bus": ("can-fd", DURATION, TRACE, "bus.every_ticks=2"),
     "quorum": ("paper", DURATION, "election.protocol=quorum"),
     "bus": ("can-fd", DURATION),
     "sparse bus": ("can-fd", DURATION, "bus.every_ticks=2", REPLUG),
@@ -138,7 +139,7 @@ def test_rejections_on_the_network_are_counted_and_are_no_difference() -> None:
     assert b'{"joint":"knee","reason":"tick","frames":3}' in messages[-1][-1][2][0]
 
 
-@pytest.mark.parametrize("name", ["storm", "sparse bus", "trace", "trace and plug"])
+@pytest.mark.parametrize("name", ["storm", "sparse bus", "trace and plug", "trace on a bus"])
 def test_the_spool_of_the_twin_process_has_the_python_ticks(name: str, tmp_path: Path) -> None:
     scenario, file = spool(*RUNS[name]).scenario, tmp_path / "run.spool"
     run_to_spool(scenario, file, Console(None), print)
