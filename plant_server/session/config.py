@@ -119,7 +119,6 @@ def plant_config(scenario: Scenario) -> PlantConfig:
     """Extract the plant's configuration from a scenario."""
     run, boards, cadence = scenario.run, scenario.boards, cadence_of(scenario)
     initial_angles_rad = scenario.structure.joint_angles([board.initial_rad for board in boards])
-    warm_up_ticks = max(board.lumped_delay_ticks for board in boards)
     election = scenario.election
     reach = election.air.reach if election.air else 1
     protocol = election.active_protocol
@@ -141,7 +140,7 @@ def plant_config(scenario: Scenario) -> PlantConfig:
         link_ready_ms=scenario.rig.link_ready_ms,
         programs=tuple(scenario.rig.commands),
         run=run,
-        warm_up_ticks=warm_up_ticks + (cadence.settle_ticks if cadence else 0),
+        warm_up_ticks=warm_up_ticks(scenario),
         structure=scenario.structure,
         adjacency=scenario.adjacency,
         spare_links=scenario.spare_links,
@@ -163,6 +162,12 @@ def plant_config(scenario: Scenario) -> PlantConfig:
         body=scenario.body,
         soles=tuple(board.foot for board in boards if board.foot and scenario.body),
     )
+
+
+def warm_up_ticks(scenario: Scenario) -> int:
+    """Return the number of ticks before the body is released."""
+    settle_ticks = cadence.settle_ticks if (cadence := cadence_of(scenario)) else 0
+    return max(board.lumped_delay_ticks for board in scenario.boards) + settle_ticks
 
 
 def _clock(spec: ClockSpec, cadence: Cadence | None) -> ClockSpec:

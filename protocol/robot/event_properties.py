@@ -38,6 +38,9 @@ class EventProperties(NamedTuple):
 _NO_COMMAND = EventProperties(
     is_fault=False, force=None, reference=None, ticks=0, stimulus=None, planar_feature=None
 )
+_NETWORK_FAULT = EventProperties(
+    is_fault=True, force=None, reference=None, ticks=0, stimulus=None, planar_feature=None
+)
 
 
 def properties_of(event: events.Event) -> EventProperties:
@@ -54,14 +57,7 @@ def properties_of(event: events.Event) -> EventProperties:
 def _of_electronic_command(command: ElectronicCommand) -> EventProperties:
     match command:
         case events.LinkChange() | events.LinkRepair() | events.Unplug() | events.Plug():
-            return EventProperties(
-                is_fault=True,
-                force=None,
-                reference=None,
-                ticks=0,
-                stimulus=None,
-                planar_feature=None,
-            )
+            return _NETWORK_FAULT
         case events.SensorFault() | events.MotorFault():
             return EventProperties(
                 is_fault=True,

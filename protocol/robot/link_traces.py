@@ -1,7 +1,9 @@
 """Recognise the commands that replay a trace, which are recorded as plain link changes."""
 
+from functools import cached_property
+
 from protocol.robot.events import PERFECT, Event, LinkChange, LinkParameters
-from protocol.robot.link_stack import LinkSchedule, TraceStep
+from protocol.robot.link_stack import LinkSchedule, Pair, TraceStep
 from protocol.robot.scenario import Scenario, ScenarioEvent
 
 TRACE = "trace"
@@ -18,19 +20,28 @@ class LinkTraces:
         schedule = scenario.rig.link_schedule or LinkSchedule()
         actions = *schedule.initial, *(action for _, action in schedule.events)
         self.steps = [action for action in actions if isinstance(action, TraceStep)]
-        self.pairs = {pair for step in self.steps for pair in step.pairs}
-        self._states = {
-            (step.changes.get("delay_ticks"), step.changes.get("loss")) for step in self.steps
-        }
-        self._ticks = {
+        self._scheduled = schedule.events
+
+    @cached_property
+    def pairs(self) -> set[Pair]:
+        """The directed links that have a trace."""
+        return {pair for step in self.steps for pair in step.pairs}
+
+    @cached_property
+    def _states(self) -> set[tuple[float | None, float | None]]:
+        return {(step.changes.get("delay_ticks"), step.changes.get("loss")) for step in self.steps}
+
+    @cached_property
+    def _ticks(self) -> set[int]:
+        return {
             tick + waited
-            for tick, action in schedule.events
+            for tick, action in self._scheduled
             if isinstance(action, TraceStep)
             for waited in range(QUEUE_TICKS)
         } - {
             tick
-            for tick, action in schedule.events
-            if has_trace_keys(action) and not isinstance(action, TraceStep)
+            for tick, action in self._scheduled
+            if not isinstance(action, TraceStep) and has_trace_keys(action)
         }
 
     def is_step(self, tick: int, event: Event) -> bool:

@@ -11,7 +11,7 @@ from typing import NamedTuple, assert_never
 
 from decmesh.metrics.injected.boots import Boot, find_boots, starting_ticks
 from decmesh.metrics.injected.intervals import NEVER, Interval, hull_within
-from decmesh.metrics.injected.link_history import link_history
+from decmesh.metrics.injected.link_history import LinkHistory, link_history
 from decmesh.metrics.injected.part_history import PartHistory
 from decmesh.metrics.injected.unplugs import Timeline
 from decmesh.recording.event_range import EventRange
@@ -56,7 +56,6 @@ class FaultHistory:
 
     def __init__(self, scenario: Scenario, events: Timeline) -> None:
         self.scenario, self.events = scenario, events
-        self.links = link_history(scenario, events)
         self.motors = [PartHistory[MotorFault](MotorStack()) for _ in scenario.boards]
         self.sensors = [
             PartHistory[SensorFault](SensorStack(scenario.sensor_names(board)))
@@ -69,6 +68,11 @@ class FaultHistory:
         """The events that act on the body without being faults, each with its tick."""
         self._replay_commands()
         self._replay_boards()
+
+    @cached_property
+    def links(self) -> LinkHistory:
+        """The history of the links. With a trace, it takes far longer than the others."""
+        return link_history(self.scenario, self.events)
 
     @cached_property
     def motor_intervals(self) -> list[list[MotorInterval]]:
@@ -108,7 +112,7 @@ class FaultHistory:
     def _apply(self, tick: int, command: Command) -> None:
         """Note a command. The follow-up and the checks for late and lost faults see no others."""
         if isinstance(command, LinkCommand):
-            pass  # `link_history` has followed it.
+            pass  # `links` follows it.
         elif isinstance(command, MotorFault):
             self.motors[command.board].apply(tick, command)
         elif isinstance(command, SensorFault):

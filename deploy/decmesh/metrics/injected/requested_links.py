@@ -15,7 +15,14 @@ from math import inf
 from operator import attrgetter, itemgetter
 
 from decmesh.metrics.injected.intervals import NEVER
-from protocol.robot.events import PERFECT, LinkChange, LinkCommand, LinkParameters, Pairs
+from protocol.robot.events import (
+    PERFECT,
+    LinkChange,
+    LinkCommand,
+    LinkParameters,
+    Pairs,
+    with_changes,
+)
 from protocol.robot.link_stack import PERMANENT, FaultEnd, FaultStart, LinkStack, Pair, TraceStep
 from protocol.robot.structure import Adjacency, all_pairs
 
@@ -118,11 +125,14 @@ class RequestedLinks:
             return
         self._stack.apply(action)
         names = action.changes if isinstance(action, LinkChange) else PERFECT._fields
-        for pair in pairs:
-            link = self._stack.parameters(pair)
-            self._states[pair].append((tick, link))
-            self._update_bursts(tick, pair, link)
-            for name in (name for name in names if name not in BURSTS):
+        others = [name for name in names if name not in BURSTS]
+        for pair, values in self._stack.values(pairs, names).items():
+            states = self._states[pair]
+            link = with_changes(states[-1][1], values)
+            states.append((tick, link))
+            if len(others) < len(names):
+                self._update_bursts(tick, pair, link)
+            for name in others:
                 for key, holds in self._active[pair, name].apply(action, name):
                     self._update_fault(tick, (pair, name, key), holds=holds)
 
@@ -144,12 +154,12 @@ class RequestedLinks:
             else:
                 groups.append(dict(each.values))
         for (first, end, lag), groups in alike.items():
-            yield from ((first, end, PERFECT._replace(**values), lag) for values in groups)
+            yield from ((first, end, with_changes(PERFECT, values), lag) for values in groups)
 
     def requested(self, pair: Pair, tick: int = NEVER) -> LinkParameters:
         """Return the parameters that faults give to a link in a tick; by default, the latest."""
         states = self._states[pair]
-        return states[bisect(states, tick, key=_FIRST) - 1][1]
+        return states[-1 if tick == NEVER else bisect(states, tick, key=_FIRST) - 1][1]
 
     def changes(self, pair: Pair, first_tick: int, end_tick: int) -> list[int]:
         """Return the ticks between two others in which `requested` can change."""
