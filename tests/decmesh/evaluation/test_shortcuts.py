@@ -30,6 +30,16 @@ def test_added_events_resolve_as_in_a_file(name):
     assert variants.with_events([EVENTS[1] | {"joint": "elbow"}]) is None
 
 
+@pytest.mark.parametrize("modules", [2, 12])
+def test_added_events_of_a_chain_resolve_as_in_a_file(modules):
+    source = read_scenario("chain")
+    variants = EventVariants.of(source, resolved(source, [f"body.modules={modules}"]))
+    events = [EVENTS[0] | {"link": "j1-j2"}, EVENTS[1] | {"joint": "j2"}]
+    expected = resolved(source._replace(tree=source.tree | {"event": events}))
+    assert canonical(variants.with_events(events)) == canonical(expected)
+    assert variants.with_events([events[1] | {"joint": "top"}]) is None  # The socket is empty.
+
+
 def test_a_robot_with_custom_code_is_always_resolved_again():
     source = read_scenario("computed-torque")
     assert EventVariants.of(source, resolved(source)) is None
