@@ -24,7 +24,10 @@ def lengthened(scenario: Scenario, ticks: int) -> Scenario:
 
 
 def is_lengthened(longer: Scenario, scenario: Scenario) -> bool:
-    """Return whether a run can go on as `longer`. Leader events can postpone a late plug."""
+    """Return whether a run of a scenario can continue as `longer`.
+
+    With an event for the leader, the plant postpones the plugs that it has queued from the start.
+    """
     if scenario.rig.late_plugs and scenario.leader_events:
         return False
     try:
