@@ -54,6 +54,7 @@ from tests.bench import (
     trial_cost,
     turning,
     twin,
+    unplug_search,
     watched,
 )
 from tests.bench.children import FIFO
@@ -108,6 +109,7 @@ GROUPS = {
     "trials": trial_cost.group,
     "extensions": extensions.group,
     "answer": time_to_answer.group,
+    "unplugs": unplug_search.group,
     "search": fault_search.group,
     "peaks": commands.memory,
     "knobs": turning.decmesh_group,
@@ -130,6 +132,7 @@ ON_REQUEST = {
     "extensions",
     "failover",
     "answer",
+    "unplugs",
     "peaks",
     "loss",
     "knobs",
