@@ -22,12 +22,14 @@ from protocol.robot.events import (
     Command,
     HotPlug,
     LinkCommand,
+    LinkParameters,
     MotorFault,
     PartCommand,
     Perturbation,
     ReferenceChange,
     SensorFault,
 )
+from protocol.robot.link_stack import Pair
 from protocol.robot.modules import PLACEHOLDER
 from protocol.robot.motor_stack import MotorStack
 from protocol.robot.scenario import Scenario
@@ -73,6 +75,13 @@ class FaultHistory:
     def links(self) -> LinkHistory:
         """The history of the links. With a trace, it takes far longer than the others."""
         return link_history(self.scenario, self.events)
+
+    @cached_property
+    def link_intervals(self) -> dict[Pair, list[tuple[int, int, LinkParameters, int]]]:
+        """The `RequestedLinks.intervals` of each link. Links with one history share a list."""
+        alike = self.links.representatives()
+        intervals = {pair: [*self.links.requests.intervals(pair)] for pair in {*alike.values()}}
+        return {pair: intervals[alike[pair]] for pair in alike}
 
     @cached_property
     def motor_intervals(self) -> list[list[MotorInterval]]:

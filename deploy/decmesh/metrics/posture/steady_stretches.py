@@ -10,6 +10,7 @@ from math import inf
 from typing import NamedTuple
 
 from decmesh.metrics.injected.faults import DEAD, link_faults
+from decmesh.metrics.injected.history import fault_history
 from decmesh.recording.event_range import EventRange
 from decmesh.recording.trajectory import Trajectory
 from protocol.robot.event_properties import properties_of
@@ -23,7 +24,6 @@ from protocol.robot.events import (
 )
 from protocol.robot.link_traces import has_trace_keys
 from protocol.robot.stimuli import Prts, Sines, Stimulus
-from protocol.robot.structure import all_pairs
 
 WINDOW_S = 1.0
 OUTAGE_LOSS = 0.25
@@ -86,7 +86,7 @@ def _outage_ticks(run: EventRange) -> set[int]:
         is_outage = link.loss >= OUTAGE_LOSS or link.delay_ticks > delay_ticks
         return DEAD._replace(loss=link.loss, delay_ticks=link.delay_ticks) if is_outage else PERFECT
 
-    pairs = all_pairs(run.scenario.adjacency)
+    pairs = set(fault_history(run).links.representatives().values())
     return {
         tick for pair in pairs for *ticks, _ in link_faults(run, pair, outage) for tick in ticks
     }
