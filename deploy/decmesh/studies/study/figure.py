@@ -11,9 +11,10 @@ runs, include a fall, lack an outage or are lower bounds have the same marks as 
 """
 
 from collections.abc import Sequence
+from functools import cache, partial
 from math import ceil, inf, isfinite, isnan, nan
 from statistics import fmean, median
-from typing import Any
+from typing import Any, NamedTuple
 
 from matplotlib.axes import Axes
 from matplotlib.backends.backend_agg import RendererAgg
@@ -28,6 +29,7 @@ from decmesh.plots.drawing import (
     INK,
     board_colour,
     draw_range,
+    draw_ranges,
     labelled_rows,
     nested_marker_size,
     series_style,
@@ -306,14 +308,14 @@ def _scatter_figure(
     """Draw a row of panels per measure and a column per key, with the means of `averaged`."""
     shown = scales[:COLUMNS_MAX]
     figure, panels = panel_grid(len(measured), len(shown))
+    means_of = cache(partial(_point_means, averaged))
     for i, axes in enumerate(panels):
         name, x = measured[i // len(shown)], shown[i % len(shown)]
         if measure_of(name).kind is Kind.FALL:
             _binned_fall_rates(axes, x, rows)
         else:
             _dots(axes, x, rows, name, faint=bool(averaged))
-            for runs in averaged:
-                _mean(axes, x, _with_value(runs, name), name)
+            _draw_means(axes, x, means_of(name))
         x.label(axes, WIDTH_IN / len(shown) - Y_AXIS_IN)
         _scale_values(axes, rows, name)
         if i % len(shown) == 0:
@@ -321,17 +323,33 @@ def _scatter_figure(
     return figure
 
 
-def _mean(axes: Axes, x: KeyScale, runs: Sequence[Row], name: str) -> None:
-    """Draw the mean of a point with its interval. On an axis of seeds, they span the panel."""
-    if (ends := mean_interval(runs, name)) is None:
-        return
-    mean, line_style = fmean(row[name] for row in runs), style_of_line(0, 1, joined=False)
+class _PointMean(NamedTuple):
+    run: Row
+    """Any run of the point, for the values of its keys."""
+    mean: float
+    ends: tuple[float, float]
+
+
+def _point_means(points: Sequence[Sequence[Row]], name: str) -> list[_PointMean]:
+    """Return the mean of each point that has an interval."""
+    return [
+        _PointMean(runs[0], fmean(row[name] for row in runs), ends)
+        for runs in (_with_value(point, name) for point in points)
+        if (ends := mean_interval(runs, name)) is not None
+    ]
+
+
+def _draw_means(axes: Axes, x: KeyScale, means: Sequence[_PointMean]) -> None:
+    """Draw the means with their intervals. On an axis of seeds, they span the panel."""
+    line_style = style_of_line(0, 1, joined=False)
     if x.key == SEED:
-        axes.axhspan(*ends, color=line_style["color"], alpha=0.12, linewidth=0.0)
-        axes.axhline(mean, color=line_style["color"])
-    else:
-        draw_range(axes, place := x.at(runs[0][x.key]), ends, line_style)
-        axes.plot(place, mean, **line_style)
+        for point in means:
+            axes.axhspan(*point.ends, color=line_style["color"], alpha=0.12, linewidth=0.0)
+            axes.axhline(point.mean, color=line_style["color"])
+    elif means:
+        places = [x.at(point.run[x.key]) for point in means]
+        draw_ranges(axes, zip(places, (point.ends for point in means), strict=True), line_style)
+        axes.plot(places, [point.mean for point in means], **line_style)
 
 
 def _dots(axes: Axes, x: KeyScale, rows: Sequence[Row], name: str, *, faint: bool) -> None:
