@@ -60,5 +60,5 @@ def _command(command: str, checkout: Checkout) -> Figures:
 
 def _script(checkout: Checkout) -> Figures:
     began_s = children_cpu_s()
-    subprocess.run([checkout.python, "-c", SCRIPT], cwd=checkout.folder, check=True)
+    subprocess.run([checkout.python, "-Wignore", "-c", SCRIPT], cwd=checkout.folder, check=True)
     return {"cpu_s": children_cpu_s() - began_s}
