@@ -7,9 +7,8 @@ from typing import NamedTuple
 
 from decmesh.cli.doctor_checks import Check
 from decmesh.failure import FailedError
-from decmesh.isolation.workers import can_fork
 from decmesh.launch.processes import SPOOL, LaunchWatch
-from decmesh.launch.run import Placement, run
+from decmesh.launch.run import run
 from decmesh.scenario.load import load
 from plant_server.spool.spool import PLANT, read_spool
 from protocol.process.miss_causes import (
@@ -44,7 +43,7 @@ def run_trial(rate_hz: float) -> Trial:
     with TemporaryDirectory(prefix="decmesh-") as folder:
         lines: list[str] = []
         watch = LaunchWatch(lambda _tick: None, lines.append)
-        code = run(scenario, Path(folder), twin=False, watch=watch, placement=_placement())
+        code = run(scenario, Path(folder), twin=False, watch=watch)
         spool = Path(folder) / SPOOL
         if not spool.exists():
             raise ValueError(": ".join([f"the plant ended with code {code}", *lines[-1:]]))
@@ -65,16 +64,6 @@ def run_trial(rate_hz: float) -> Trial:
     missed = max((late + skipped) / (len(iterations) + skipped), lag.get("slipped_s", 0.0))
     host = recorded_load(lag)
     return Trial(min(missed, 1.0), host and diagnose(host, rates_of(scenario)))
-
-
-def _placement() -> Placement:
-    """Import plant and board once for all trials, whose processes are then forks of this one."""
-    if not can_fork():
-        return Placement()
-    import module_agent.__main__  # noqa: F401, PLC0415 - only after the check of Zenoh
-    import plant_server.__main__  # noqa: F401, PLC0415 - likewise
-
-    return Placement(forks=True)
 
 
 def realtime_rate(trial: Callable[[float], Trial] = run_trial) -> Check:
