@@ -9,10 +9,8 @@ import pytest
 
 import decmesh
 from decmesh.isolation.call_watch import CallWatch, Hangs
-from decmesh.metrics.judging.follow_up import has_c_code, has_only_c_code, is_built_in
-from decmesh.metrics.judging.repeatability import has_own_code
 from decmesh.scenario.load import load
-from decmesh.sweep.user_inputs import has_host_code
+from decmesh.scenario.user_code.inventory import CustomCode
 from module_agent.custom.calls import call_counter
 from module_agent.custom.sandbox import python_sources
 from module_agent.firmware.config import board_config
@@ -114,11 +112,12 @@ def state_hash(folder):
 def test_a_baseline_counts_as_custom_code(law, baseline, is_in_c):
     scenario = load("paper", settings(law, baseline))
     config = board_config(scenario, "hip")
-    assert not is_built_in(scenario)
-    assert has_own_code(scenario.boards[2])
-    assert has_host_code(scenario)
-    assert has_c_code(scenario) == ("pd.c:torque_nm" in (law, baseline))
-    assert has_only_c_code(scenario) == config.has_only_c_code == is_in_c
+    code = CustomCode.of(scenario)
+    assert not code.is_built_in
+    assert code.law_joints == {"hip"}
+    assert code.runs_on_host
+    assert code.has_c_code == ("pd.c:torque_nm" in (law, baseline))
+    assert code.has_only_c_code == config.has_only_c_code == is_in_c
     assert bool(python_sources(config)) != is_in_c
 
 

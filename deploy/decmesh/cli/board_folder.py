@@ -13,7 +13,7 @@ from decmesh.failure import FailedError
 from module_agent.firmware.config import ProgramSource, Source, board_config
 from protocol.process.scenario_loader import is_resolved, load
 from protocol.robot.scenario import ScenarioError
-lazy from decmesh.hosts.custom_code import CustomCode
+lazy from decmesh.hosts.custom_code import PackagedCode
 
 
 def enter_board_folder(joint: str, scenario_file: str, plant_folder: Path) -> None:
@@ -47,4 +47,4 @@ def _sources(joint: str, scenario_file: str) -> list[Source]:
 
 def _data_files(sources: list[Source]) -> set[str]:
     """Return the relative paths of the data files that the code finds from the working folder."""
-    return {name for name in CustomCode(sources).working_files if not Path(name).is_absolute()}
+    return {name for name in PackagedCode(sources).working_files if not Path(name).is_absolute()}

@@ -15,10 +15,11 @@ from decmesh.evaluation.stance import STANCE_TOLERANCES, stance_states
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.obstacles import INCIDENTAL
 from decmesh.metrics.judging import gates
-from decmesh.metrics.judging.follow_up import FollowUpPolicy, has_users_code
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.recording.trajectory import Simulation, Trajectory
+from decmesh.scenario.user_code.inventory import CustomCode
 from decmesh.tabular.columns import Floats
 from plant_server.session.record import CUT_OFF
 from protocol.robot.scenario import Scenario
@@ -41,7 +42,7 @@ def trial_warnings(analysis: RunAnalysis) -> list[RunVerdict]:
 
 def can_end_early(scenario: Scenario) -> bool:
     """Return whether runs of a scenario may end when they have recovered."""
-    return not (scenario.requirements or scenario.emulated or has_users_code(scenario))
+    return CustomCode.of(scenario).is_built_in and not scenario.requirements
 
 
 def checkpoints(run: Trajectory) -> Checkpoints:

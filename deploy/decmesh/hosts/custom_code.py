@@ -48,7 +48,7 @@ def _is_package(source: Source) -> bool:
     return Path(source.path).name == "__init__.py" and "__init__:" not in source.reference
 
 
-class CustomCode:
+class PackagedCode:
     """The files and libraries that one board's custom classes need.
 
     The constructor raises OSError or `FailedError`.

@@ -2,12 +2,13 @@
 
 import os
 
+from decmesh.scenario.user_code.inventory import CustomCode
 from protocol.robot.scenario import Scenario
 
 
 def has_all_code(launched: Scenario) -> bool:
     """Return whether this host has the files of all custom code."""
-    classes = launched.election.rule, *(board.controller for board in launched.boards)
-    programs = {each.sha256 for each in classes if each and each.is_program}  # These have no file.
+    classes = CustomCode.of(launched).classes
+    programs = {each.sha256 for each in classes if each.is_program}  # These have no file.
     sources = (path for sha256, path in launched.rig.sources.items() if sha256 not in programs)
     return all(os.access(path, os.R_OK) for path in (*sources, *launched.rig.firmware.values()))

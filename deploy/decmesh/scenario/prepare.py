@@ -53,7 +53,7 @@ class Prepared(NamedTuple):
         notes = (
             *Note.each_of(Topic.FILES, self.migration_notes),
             *file_notes(self.layers, tables),
-            *key_notes(tables, self.use, has_programs=bool(scenario.rig.commands)),
+            *key_notes(tables, self.use, has_external_programs=bool(scenario.rig.commands)),
             *run_notes(scenario, self.settings, self.use),
         )
         return [note for note in dict.fromkeys(notes) if note.topic not in self.use.varied]

@@ -2,7 +2,7 @@
 
 import pytest
 
-from decmesh.hosts.custom_code import CustomCode
+from decmesh.hosts.custom_code import PackagedCode
 from module_agent.firmware.config import Source
 
 
@@ -11,7 +11,7 @@ def collected(folder, files, module="servo"):
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text)
     path = folder / f"{module.replace('.', '/')}.py"
-    return CustomCode([Source(f"{module}:Servo", str(path), "")])
+    return PackagedCode([Source(f"{module}:Servo", str(path), "")])
 
 
 @pytest.mark.slow

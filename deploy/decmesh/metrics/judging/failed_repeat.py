@@ -18,10 +18,11 @@ from collections.abc import Collection
 
 from decmesh.metrics.judging.follow_up import UNREPEATED, FollowUp
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, VerdictKind
-from decmesh.metrics.judging.repeatability import Reproduction, has_own_code
+from decmesh.metrics.judging.repeatability import Reproduction
 from decmesh.metrics.judging.verdicts import verdicts
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import Trajectory
+from decmesh.scenario.user_code.inventory import CustomCode
 from decmesh.user_files.protected_files import has_interfered, has_withheld
 
 ONLY_IN_REPEAT = (
@@ -65,8 +66,9 @@ def stands_in_plain_run(reproduction: Reproduction) -> bool:
 
 def is_suspect_trial(run: Trajectory) -> bool:
     """Return whether a failure of a trial would not count by rule 3. Call it within the repeat."""
+    custom = CustomCode.of(run.scenario).law_joints
     is_limp = run.ticks > 0 and any(
-        has_own_code(board) and run.state[-1, index] and not run.asked_nm[-1, index]
+        board.joint in custom and run.state[-1, index] and not run.asked_nm[-1, index]
         for index, board in enumerate(run.scenario.boards)
     )
     return bool(run.lost.faults or is_limp) and has_interfered()

@@ -9,10 +9,11 @@ from msgspec.structs import replace
 
 from decmesh.metrics.injected.faults import outages
 from decmesh.metrics.judging.fall_cause import RECENT_S
-from decmesh.metrics.judging.follow_up import FollowUp, can_follow, is_built_in
+from decmesh.metrics.judging.follow_up import FollowUp, can_follow
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import continuation
 from decmesh.recording.repeats import repeat_simulation
+from decmesh.scenario.user_code.inventory import CustomCode
 from protocol.robot.scenario import ConflictError, Scenario, ScenarioError
 
 POSTPONED_S = 3.0
@@ -81,7 +82,9 @@ def joints_to_brake(
     suspects = fall.limp_joints if fall.is_after_outage else ()
     ticks = round((fall.time_s + POSTPONED_S) / run.tick_s)
     is_quick = (
-        ticks <= REPEATED_TICKS_MAX and can_follow(run.scenario) and is_built_in(run.scenario)
+        ticks <= REPEATED_TICKS_MAX
+        and can_follow(run.scenario)
+        and CustomCode.of(run.scenario).is_built_in
     )
     if not (may_repeat and is_quick):
         return suspects

@@ -21,7 +21,7 @@ from decmesh.metrics.judging.custom_repeat import (
     with_note_printed,
 )
 from decmesh.metrics.judging.durations import permanent_from
-from decmesh.metrics.judging.follow_up import UNREPEATED, can_follow, has_users_code
+from decmesh.metrics.judging.follow_up import UNREPEATED, can_follow
 from decmesh.metrics.judging.planned_events import planned_range
 from decmesh.metrics.judging.repeatability import Reproduction, repeats_motion
 from decmesh.metrics.measures.record import Outcome, Undefined
@@ -32,6 +32,7 @@ from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import continuation
 from decmesh.recording.repeats import repeat_simulation
 from decmesh.recording.trajectory import Trajectory
+from decmesh.scenario.user_code.inventory import CustomCode
 from plant_server.session.record import DIVERGED
 from protocol.robot.scenario import ConflictError, ScenarioError
 
@@ -54,7 +55,7 @@ def calm_s(run: RunMetrics) -> Outcome:
         return Undefined("the time range omits a part of the run")
     if not can_follow(own.scenario):
         return Undefined("realtime runs and external programs cannot be repeated in-process")
-    if run.recording is not None and has_users_code(own.scenario):
+    if run.recording is not None and CustomCode.of(own.scenario).runs_in_process:
         return Undefined("the analysis of a recording executes no custom code; use decmesh study")
     if run not in _OUTCOMES:
         _OUTCOMES[run] = _from_repeat(own, run.recording.facts if run.recording else {})
@@ -74,7 +75,7 @@ def _from_repeat(own: Trajectory, facts: dict[str, Any]) -> Outcome:
         return _time_in(longer) if repeats_motion(longer, own) else Undefined(UNREPEATED)
 
     end_tick, reproduction = _end_tick(own, facts), Reproduction(own, lambda: repeat(own.end_tick))
-    if not has_users_code(own.scenario):
+    if not CustomCode.of(own.scenario).runs_in_process:
         return measured()
     timeout_s = reproduction_timeout_s(own, end_tick)
     found = with_note_printed(

@@ -9,7 +9,7 @@ so does a fault that never gets to act.
 
 from collections.abc import Iterator, Mapping
 
-from decmesh.metrics.judging.follow_up import is_built_in
+from decmesh.scenario.user_code.inventory import CustomCode
 from protocol.robot.events import PERFECT, Command, LinkChange, SensorFault
 from protocol.robot.hardware import ClockSpec
 from protocol.robot.link_stack import TraceStep
@@ -25,7 +25,7 @@ RANDOM_SENSOR_FAULTS = frozenset({"garbage", "intermittent"})
 def uses_randomness(scenario: Scenario) -> bool:
     """Return False only if all seeds give the same run, with the same follow-up and repeats."""
     return (
-        not is_built_in(scenario)
+        not CustomCode.of(scenario).is_built_in
         or bool(scenario.external)
         or scenario.election.air is not None
         or any(noises(board.sensors) or _is_random_clock(board.clock) for board in scenario.boards)

@@ -4,15 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from decmesh.metrics.judging import follow_up
-from decmesh.metrics.judging.extension import _has_custom_law
-from decmesh.metrics.judging.follow_up import _has_program
-from decmesh.metrics.judging.repeatability import has_own_code
-from decmesh.metrics.judging.requirements import _has_custom_code
-from decmesh.recording.code_paths import _classes
 from decmesh.scenario.load import load
-from decmesh.scenario.user_code.program_folders import has_programs
-from decmesh.sweep.user_inputs import has_host_code
+from decmesh.scenario.user_code.inventory import CustomCode
 from module_agent.step.templates import write_template
 from tests.module_agent.step.projects import needs_compiler
 
@@ -106,18 +99,7 @@ def _project(_in_empty_folder):
 def test_each_kind_of_code_has_its_answers(kind):
     marks, classes, joints = ROWS[kind]
     expected = {name: mark == "x" for name, mark in zip(QUESTIONS, marks.split(), strict=True)}
-    scenario = load("paper", SETTINGS[kind])
-    assert expected == {
-        "is_built_in": follow_up.is_built_in(scenario),
-        "runs_in_process": follow_up.has_users_code(scenario),
-        "runs_on_host": has_host_code(scenario),
-        "is_used": _has_custom_code(scenario),
-        "has_control_law": _has_custom_law(scenario),
-        "has_json_programs": has_programs(scenario),
-        "has_external_programs": bool(scenario.rig.commands),
-        "has_c_code": follow_up.has_c_code(scenario),
-        "has_only_c_code": follow_up.has_only_c_code(scenario),
-    }
-    assert _has_program(scenario) == has_programs(scenario)
-    assert len(_classes(scenario)) == int(classes)
-    assert {board.joint for board in scenario.boards if has_own_code(board)} == set(joints.split())
+    code = CustomCode.of(load("paper", SETTINGS[kind]))
+    assert {name: getattr(code, name) for name in QUESTIONS} == expected
+    assert len(code.classes) == int(classes)
+    assert code.law_joints == set(joints.split())

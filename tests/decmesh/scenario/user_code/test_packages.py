@@ -3,7 +3,7 @@
 import pytest
 
 import decmesh
-from decmesh.hosts.custom_code import CustomCode
+from decmesh.hosts.custom_code import PackagedCode
 from decmesh.scenario.user_code.controllers import find_module
 from module_agent.firmware.config import Source
 
@@ -68,6 +68,6 @@ def test_a_missing_module_is_not_found_elsewhere(library, monkeypatch):
 
 
 def test_a_deployed_package_keeps_its_layout(library):
-    code = CustomCode([Source("exporting:Rule", str(library / "exporting/__init__.py"), "")])
+    code = PackagedCode([Source("exporting:Rule", str(library / "exporting/__init__.py"), "")])
     expected = {name for name in FILES if name.startswith("exporting/")}
     assert {name.partition("/")[2] for name in code.files} == expected
