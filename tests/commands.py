@@ -21,10 +21,10 @@ from tests.interruptions import install_interruption
 PRELOADED = (
     "zenoh", "typer", "decmesh.report.compose", "decmesh.metrics.results",
     "decmesh.recording.replay.verification",
-    "decmesh.scenario.load", "decmesh.stability.stability", "decmesh.launch.processes",
+    "decmesh.scenario.load", "decmesh.prediction.stability", "decmesh.launch.processes",
     "rich.progress", "decmesh.launch.run", "decmesh.launch.control_client",
     "decmesh.isolation.cluster", "decmesh.launch.status", "decmesh.launch.certificates",
-    "decmesh.stability.advice", "decmesh.sweep.runner", "decmesh.text.overview",
+    "decmesh.check.advice", "decmesh.sweep.runner", "decmesh.text.overview",
     "matplotlib.backends.backend_agg", "matplotlib.backends.backend_svg",
     "decmesh.acceptance.suite", "decmesh.plots.experiment_figures",
     "decmesh.studies.consensus.graph_choice", "scipy.optimize", "scipy.stats",

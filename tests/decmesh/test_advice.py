@@ -6,12 +6,12 @@ import shlex
 
 import pytest
 
+from decmesh.check.text.bus_text import bus_warnings
 from decmesh.hosts import libraries
 from decmesh.hosts.parts import parts, with_named_hosts
+from decmesh.prediction.agreement import agreement
 from decmesh.scenario.bus_forecast import bus_forecast
 from decmesh.scenario.load import load
-from decmesh.stability.agreement import agreement
-from decmesh.stability.bus import bus_warnings
 from protocol.robot.scenario import ScenarioError, canonical
 from tests.commands import decmesh
 

@@ -79,7 +79,7 @@ CASES = {
     "tune": Case("tune robot.toml", "decmesh.tuning.lookahead.Lookahead.evaluate", 2, NOTHING),
     "replay": Case(f"replay {quote_path(RECORDING)}", REPLAY, 1, NOTHING),
     "conform": Case("conform true --joint hip --json", CLAUSE, 1, NOTHING),
-    "check": Case("check paper --json", "decmesh.stability.stability._margins", 1, NOTHING),
+    "check": Case("check paper --json", "decmesh.prediction.stability._margins", 1, NOTHING),
     "doctor": Case("doctor", "decmesh.cli.doctor_checks.clock", 1, NOTHING),
 }
 

@@ -8,7 +8,7 @@ import pytest
 from typer.testing import CliRunner
 
 from decmesh.cli.application import app
-from tests.decmesh.stability.ping_logs import round_trips, write_log
+from tests.decmesh.prediction.network.ping_logs import round_trips, write_log
 from tests.docs.documents import CHAPTERS, FENCE, ROOT, Block, blocks, section, session
 from tests.docs.shell import check, check_session, run_blocks
 

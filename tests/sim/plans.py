@@ -11,10 +11,10 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from decmesh.prediction.network.bus import without_bus
+from decmesh.prediction.network.election_network import rounds_needed
 from decmesh.scenario.bus_forecast import bus_forecast
 from decmesh.scenario.load import load
-from decmesh.stability.bus import without_bus
-from decmesh.stability.election_network import rounds_needed
 from protocol.robot.bus import bus_settings
 from protocol.robot.events import DELAY_TICKS_MAX
 from protocol.robot.hardware import STEADY, ClockSpec, UnattendedJoint

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 import decmesh
+from decmesh.prediction.loop.loop_text import friction_notes
 from decmesh.scenario.load import load
-from decmesh.stability.stability_text import friction_notes
 from tests import commands
 
 STUCK_KNEE = {"run.duration_s": 0.3, "board.knee.passive.friction_nm": 500.0}

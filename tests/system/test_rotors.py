@@ -3,11 +3,11 @@
 import pytest
 
 from decmesh.launch.twin import Twin
+from decmesh.prediction.loop.linear_plant import linear_plant
 from decmesh.scenario.inverse_tables import module_table
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.module_file import read_module
 from decmesh.scenario.reading import read_scenario
-from decmesh.stability.linear_plant import linear_plant
 from protocol.robot.body_changes import Load, Swap, apply_body_command
 from protocol.robot.modules import decode_module
 from protocol.robot.scenario import ScenarioError

@@ -7,8 +7,8 @@ and the encoder's resolution, so a simulation verifies it.
 from collections.abc import Callable, Mapping
 
 from decmesh.metrics.posture.chatter import chatter
+from decmesh.prediction.loop.parts import with_parts
 from decmesh.recording.trajectory import simulated
-from decmesh.stability.parts import with_parts
 from protocol.robot.scenario import Scenario
 
 FACTOR, ATTEMPTS = 0.75, 3

@@ -5,8 +5,9 @@ chatter. Light segments under a heavy trunk therefore need a short delay. The lo
 works is chosen, because it demands least of the hardware. K_p stays at m g h unless no delay works
 with it.
 
-The linear model proposes the gains (`decmesh.stability.damping`). It omits quantisation, noise and
-limits, so a proposal is accepted only if it also passes a simulation with each set of parts.
+The linear model proposes the gains (`decmesh.prediction.loop.damping`). It omits quantisation,
+noise and limits, so a proposal is accepted only if it also passes a simulation with each set of
+parts.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -21,10 +22,10 @@ from msgspec import structs
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
 from decmesh.metrics.judging import gates
-from decmesh.stability.cuts import fallback_stability
-from decmesh.stability.damping import DampingSearch
-from decmesh.stability.parts import PARTS, with_parts
-from decmesh.stability.switched import switched_stability
+from decmesh.prediction.loop.cuts import fallback_stability
+from decmesh.prediction.loop.damping import DampingSearch
+from decmesh.prediction.loop.parts import PARTS, with_parts
+from decmesh.prediction.loop.switched import switched_stability
 from decmesh.tabular.columns import Floats
 from protocol.robot.scenario import Scenario
 

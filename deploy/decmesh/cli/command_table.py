@@ -38,7 +38,6 @@ MODULES = {
     "live_page": "live",
     "programs": "board",
     "recordings": "replay recover export save",
-    "scenarios": "scenarios check",
 }
 """The commands of each module in `decmesh.cli`. Any other command has a module of its name."""
 ATTRIBUTES = {"help": "show_help", "import": "import_robot", "study": "app", "measure": "app"}

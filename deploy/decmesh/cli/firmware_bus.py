@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from decmesh.cli.firmware_dbc import VOTE, frame_bytes, frame_identifier, template_frames
 from decmesh.cli.terminal import log
-from decmesh.stability.bus import SCOPES
+from decmesh.prediction.network.bus import SCOPES
 from plant_server.bus.frame_times import NS_PER_S, frame_time_ns
 from plant_server.bus.lines import bus_lines
 from plant_server.bus.scheduler import BROADCAST, BusFrame, BusProgress, UserArbiter

@@ -19,10 +19,10 @@ from decmesh.cli.terminal import log, out, print_json, print_table
 from decmesh.failure import writing
 from decmesh.isolation.allocator import retain_freed_memory
 from decmesh.isolation.machine import usable_cores
+from decmesh.prediction.loop.parts import Parts
 from decmesh.progress import err, progress
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
-from decmesh.stability.parts import Parts
 from decmesh.tuning.cost import FELL, UNSTABLE
 from decmesh.tuning.gains import KINDS, Kind
 from decmesh.tuning.parts_verdicts import PartsVerdict, verify_parts

@@ -22,7 +22,7 @@ from decmesh.live.timed_elections import TimedElections
 from decmesh.metrics.injected.faults import Fault, FaultKind
 from decmesh.metrics.network.leader_causes import Relation, StretchCause
 from decmesh.metrics.network.leader_count import Stretch
-from decmesh.stability.election_network import epoch_timing
+from decmesh.prediction.network.election_network import epoch_timing
 from protocol.robot.link_traces import LinkTraces
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import DRIVING, State

@@ -1,1 +1,1 @@
-"""The searches for gains and remedies, and the verification that a robot stands with them."""
+"""The search for gains, and the verification that a robot stands with them."""

@@ -17,10 +17,10 @@ import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.verdicts import posture_verdicts
+from decmesh.prediction.loop.closed_loop import ClosedLoop, if_computable, unsupported
+from decmesh.prediction.loop.damping import growth_at_margin_per_s
 from decmesh.recording.trajectory import Simulation, Trajectory
 from decmesh.scenario.lengthening import lengthened
-from decmesh.stability.closed_loop import ClosedLoop, if_computable, unsupported
-from decmesh.stability.damping import growth_at_margin_per_s
 from module_agent.firmware.config import board_config, extra_features
 from plant_server.body.mujoco_profiler import profiler_paused
 from plant_server.session.record import COMPLETE

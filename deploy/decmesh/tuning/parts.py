@@ -5,8 +5,8 @@ It is a factor on the cost, so it does not change the ranking of the candidates 
 
 from math import inf, log1p
 
-from decmesh.stability.cuts import fallback_stability
-from decmesh.stability.parts import PARTS, with_parts
+from decmesh.prediction.loop.cuts import fallback_stability
+from decmesh.prediction.loop.parts import PARTS, with_parts
 from decmesh.tuning.cost import PENALTY, loop_growth_per_s, screening_loop, simulate, trial_s
 from decmesh.tuning.problems import run_problems
 from protocol.robot.scenario import Scenario

@@ -5,10 +5,10 @@ from typing import NamedTuple
 
 from msgspec import structs
 
+from decmesh.prediction.loop.cuts import fallback_stability
+from decmesh.prediction.loop.loop_text import cut_growth
+from decmesh.prediction.loop.parts import PARTS, Parts, with_parts
 from decmesh.scenario.conflicts import MUJOCO_BOARDS_MAX
-from decmesh.stability.cuts import fallback_stability
-from decmesh.stability.parts import PARTS, Parts, with_parts
-from decmesh.stability.stability_text import cut_growth
 from decmesh.tuning.standing import Lines, StandingVerdict, Verification, analysed_robots
 from protocol.robot.scenario import Scenario
 from protocol.robot.sole import plausible_sole

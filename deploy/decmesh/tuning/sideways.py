@@ -29,9 +29,9 @@ from decmesh.metrics.posture.settling import LEVEL, Sway, final_sway
 from decmesh.metrics.posture.sideways_sway import peak_to_peak
 from decmesh.metrics.posture.stance import sideways_lean_rad
 from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.prediction.stability import SidewaysStability
 from decmesh.recording.trajectory import Simulation, Trajectory
 from decmesh.scenario.lengthening import lengthened
-from decmesh.stability.stability import SidewaysStability
 from decmesh.tabular.columns import Floats
 from decmesh.tuning.problems import run_problems
 from module_agent.assembly import SANDBOXED, CustomParts

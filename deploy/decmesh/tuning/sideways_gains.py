@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Collection, Sequence
 
-from decmesh.stability.parts import with_parts
+from decmesh.prediction.loop.parts import with_parts
 from decmesh.tuning.gains import Gain, Kind, Values
 from decmesh.tuning.sideways import SidewaysTest
 from protocol.robot.biped import SIDEWAYS_GAIN, SIDEWAYS_KD_S

@@ -9,9 +9,9 @@ from typing import Any, NamedTuple
 from decmesh.isolation.machine_errors import machine_checked, note_error
 from decmesh.launch.emulation import reject_serial_chips
 from decmesh.metrics.injected.fault_free import without_faults
+from decmesh.prediction.loop.parts import Parts, with_parts
+from decmesh.prediction.network.planar_robots import planar_robots
 from decmesh.scenario.reading import WrittenScenario
-from decmesh.stability.parts import Parts, with_parts
-from decmesh.stability.planar_robots import planar_robots
 from decmesh.tuning.cost import (
     FELL,
     INVALID,

@@ -8,7 +8,7 @@ from msgspec import structs
 
 from decmesh.acceptance.loop_note import unstable_loop_notes
 from decmesh.scenario.load import load
-from tests.decmesh.stability.advised import stability_with_advice
+from tests.decmesh.check.advised import stability_with_advice
 
 pytestmark = pytest.mark.slow
 

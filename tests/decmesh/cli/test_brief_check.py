@@ -8,7 +8,7 @@ from typer.testing import CliRunner
 
 from decmesh.cli.application import app
 from decmesh.scenario.traces.steps import REPLAY_NOTES
-from tests.decmesh.stability.ping_logs import round_trips, write_log
+from tests.decmesh.prediction.network.ping_logs import round_trips, write_log
 
 pytestmark = pytest.mark.slow
 

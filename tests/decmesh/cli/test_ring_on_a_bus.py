@@ -5,10 +5,10 @@ import re
 
 import pytest
 
+from decmesh.prediction.network.bus import delay_overrides
+from decmesh.prediction.network.late_links import waiting_overrides
+from decmesh.prediction.redundancy import redundancy, suggest_spare_links
 from decmesh.scenario.load import load
-from decmesh.stability.bus import delay_overrides
-from decmesh.stability.late_links import waiting_overrides
-from decmesh.stability.redundancy import redundancy, suggest_spare_links
 from protocol.robot.scenario import ScenarioError
 from tests.commands import ONLY_TICKS, decmesh
 from tests.decmesh.emulation import needs_emulator

@@ -9,8 +9,8 @@ from typer.testing import CliRunner
 
 from decmesh.cli import tuning
 from decmesh.cli.application import app
+from decmesh.prediction.loop.parts import with_parts
 from decmesh.scenario.load import load
-from decmesh.stability.parts import with_parts
 from decmesh.tuning import parts_verdicts
 from decmesh.tuning import tune as search
 from protocol.process.exit_codes import ExitCode

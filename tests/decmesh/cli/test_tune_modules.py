@@ -9,9 +9,9 @@ from typer.testing import CliRunner
 
 from decmesh.cli import tuning
 from decmesh.cli.application import app
+from decmesh.prediction.stability import stability
 from decmesh.scenario.load import load
 from decmesh.scenario.module_file import read_module
-from decmesh.stability.stability import stability
 from decmesh.tuning import tune as search
 from decmesh.tuning.modules import fixed_robots, plug_runs
 from protocol.process.exit_codes import ExitCode

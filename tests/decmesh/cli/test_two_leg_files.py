@@ -10,8 +10,8 @@ from typer.testing import CliRunner
 from decmesh.cli import tuning
 from decmesh.cli.application import app
 from decmesh.failure import FailedError
+from decmesh.prediction.loop.parts import with_parts
 from decmesh.scenario.load import load
-from decmesh.stability.parts import with_parts
 from decmesh.tuning import sideways_gains, standing
 from decmesh.tuning import tune as search
 from protocol.process.exit_codes import ExitCode

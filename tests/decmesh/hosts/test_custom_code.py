@@ -58,7 +58,7 @@ def test_a_controller_that_imports_the_plant_gets_all_packages(tmp_path):
         ("from decmesh import BoardConfig", False),
         ("from decmesh.controller import Vote", False),
         ("from decmesh import Robot", True),
-        ("import decmesh.stability.margins", True),
+        ("import decmesh.prediction.loop.margins", True),
     ],
 )
 def test_only_the_controller_interface_of_decmesh_is_on_every_board(tmp_path, line, needs_all):

@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 
 import decmesh
+from decmesh.prediction.redundancy import redundancy
 from decmesh.scenario.bus_forecast import bus_forecast
-from decmesh.stability.redundancy import redundancy
 from protocol.robot.states import State
 from tests.decmesh.emulation import needs_emulator, needs_extensions, needs_mujoco
 

@@ -8,15 +8,15 @@ import numpy as np
 import pytest
 from msgspec.structs import replace
 
+from decmesh.check.advice import least_stable_leg
+from decmesh.prediction.loop.parts import add_typical_parts, with_parts
+from decmesh.prediction.network.planar_robots import fault_free_robots, planar_robot
 from decmesh.scenario.inverse_events import event_tables
 from decmesh.scenario.inverse_tables import scenario_tables
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.reading import WrittenScenario, tree_of
 from decmesh.scenario.settings import value_at
 from decmesh.scenario.writing import toml
-from decmesh.stability.advice import least_stable_leg
-from decmesh.stability.parts import add_typical_parts, with_parts
-from decmesh.stability.planar_robots import fault_free_robots, planar_robot
 from protocol.robot.scenario import ScenarioError
 
 pytest.importorskip("mujoco")

@@ -4,8 +4,8 @@ import pytest
 import typer
 
 import decmesh
+from decmesh.cli.check import check
 from decmesh.cli.conform import conform
-from decmesh.cli.scenarios import check
 from decmesh.recording.as_scenario import _needs
 from decmesh.scenario.load import load
 from protocol.robot.scenario import ScenarioError

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 import decmesh
+from decmesh.prediction.network.planar_robots import planar_robot
 from decmesh.recording.trajectory import simulated, trajectory
-from decmesh.stability.planar_robots import planar_robot
 from tests.decmesh.reference_runs import run_twin
 from tests.plant_server.body.test_biped_body import biped, column
 

@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 
 from decmesh.metrics.posture.chatter import chatter
+from decmesh.prediction.loop.parts import with_parts
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
-from decmesh.stability.parts import with_parts
 from plant_server.hardware.sensors import Differentiator
 from plant_server.session.config import plant_config
 from tests.decmesh.tuning.random_bipeds import bent

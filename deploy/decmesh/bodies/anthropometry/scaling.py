@@ -14,10 +14,10 @@ from pathlib import Path
 from decmesh.bodies.anthropometry.bodies import DAMPING_S, BodySegment, scenario
 from decmesh.bodies.anthropometry.segments import Source
 from decmesh.bodies.servos import DELAYS_MS, Servos, choose_servos, rated
+from decmesh.prediction.loop.parts import Parts, typical_tables
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.schema.tables import ServoTable
-from decmesh.stability.parts import Parts, typical_tables
 from protocol.robot.scenario import Scenario
 
 REFERENCE_STATURE_M = 1.8

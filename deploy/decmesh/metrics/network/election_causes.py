@@ -48,12 +48,12 @@ from decmesh.metrics.network.lost_votes import NeededVotes, follows_lost_vote, n
 from decmesh.metrics.network.missing_boards import attribute_to_missing_boards
 from decmesh.metrics.network.poor_links import MORE_ROUNDS, links_fail_most
 from decmesh.metrics.network.touched_elections import Reach, attribute_touched
+from decmesh.prediction.network.rounds import constant_delays, election_remedy, fails_without_loss
+from decmesh.prediction.network.vote_flood import sufficient_repeats, vote_repeats
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.bus_forecast import BusForecast
-from decmesh.stability.rounds import constant_delays, election_remedy, fails_without_loss
-from decmesh.stability.vote_flood import sufficient_repeats, vote_repeats
 from decmesh.tabular.columns import Flags
 from protocol.robot.events import LinkCommand
 from protocol.robot.scenario import LinkFaults, Scenario, ScenarioEvent

@@ -19,12 +19,12 @@ from decmesh.metrics.injected.merged_faults import merged_faults
 from decmesh.metrics.network.election_recovery import START, OpenSeries, Problem
 from decmesh.metrics.network.election_suspects import Suspect, lacked_observations, missed_deadlines
 from decmesh.metrics.network.lost_votes import NeededVotes
+from decmesh.prediction.network.election_network import epoch_timing
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.estimate_agreement import ESTIMATE_ADVICE
 from decmesh.recording.plant_time import has_own_clocks
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
-from decmesh.stability.election_network import epoch_timing
 from decmesh.tabular.columns import Flags, Integers
 from protocol.counts import counted
 from protocol.robot.clocks import Clock

@@ -11,9 +11,9 @@ from itertools import pairwise
 from msgspec.structs import replace
 
 from decmesh.metrics.injected.history import fault_history
+from decmesh.prediction.network.election_network import EpochTiming, epoch_timing
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.traces.constant_links import constant_links
-from decmesh.stability.election_network import EpochTiming, epoch_timing
 from protocol.robot.event_text import Pair
 from protocol.robot.events import PERFECT, LinkChange, LinkCommand, LinkParameters, parameters_after
 from protocol.robot.link_conditions import is_down

@@ -9,8 +9,8 @@ from functools import cached_property
 from heapq import heappop, heappush
 
 from decmesh.metrics.injected.intervals import NEVER
+from decmesh.prediction.network.vote_flood import vote_repeats
 from decmesh.recording.epochs import NOT_KNOWN, Epochs
-from decmesh.stability.vote_flood import vote_repeats
 from protocol.robot.event_text import Pair
 from protocol.robot.quorum import majority
 from protocol.robot.scenario import Scenario

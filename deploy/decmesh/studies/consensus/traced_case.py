@@ -9,10 +9,10 @@ from functools import cache, lru_cache
 
 import numpy as np
 
+from decmesh.prediction.network import trace_replay
+from decmesh.prediction.network.trace_replay import Ticks, TraceReplay, fewest_rounds
+from decmesh.prediction.network.tree_flooding import Failures
 from decmesh.scenario.traces.loops import Loop
-from decmesh.stability import trace_replay
-from decmesh.stability.trace_replay import Ticks, TraceReplay, fewest_rounds
-from decmesh.stability.tree_flooding import Failures
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.draws import link_roots, uniform
 from decmesh.studies.consensus.graphs import Topology, arc_table

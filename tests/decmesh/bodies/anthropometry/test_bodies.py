@@ -13,9 +13,9 @@ from decmesh.bodies.anthropometry.bodies import (
     source_for,
 )
 from decmesh.bodies.anthropometry.segments import TABLES
+from decmesh.prediction.stability import stability
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
-from decmesh.stability.stability import stability
 from plant_server.session.record import COMPLETE
 from protocol.robot.scenario import Scenario
 

@@ -13,11 +13,11 @@ from decmesh.bodies.robot_import.posture import standing_posture
 from decmesh.bodies.robot_import.recovery import recovery_warnings
 from decmesh.bodies.robot_import.scenario import scenario, simplifications, standing_robot
 from decmesh.cli.application import app
+from decmesh.prediction.loop.closed_loop import ClosedLoop
+from decmesh.prediction.loop.cuts import fallback_stability
+from decmesh.prediction.loop.damping import growth_at_margin_per_s
+from decmesh.prediction.loop.parts import PARTS, with_parts
 from decmesh.scenario.load import load
-from decmesh.stability.closed_loop import ClosedLoop
-from decmesh.stability.cuts import fallback_stability
-from decmesh.stability.damping import growth_at_margin_per_s
-from decmesh.stability.parts import PARTS, with_parts
 from protocol.robot.hardware import FootSpec
 from tests.decmesh.standing import verify_standing as verdict_on
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
-from decmesh.cli.scenarios import check
+from decmesh.cli.check import check
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.lost_events import event_warnings, ignored_events
 from decmesh.recording.trajectory import simulated

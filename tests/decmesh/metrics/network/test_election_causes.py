@@ -12,9 +12,9 @@ import pytest
 
 import decmesh
 from decmesh.metrics.network.election_causes import election_failures
+from decmesh.prediction.agreement import agreement
 from decmesh.recording.realtime_times import SilentLink
 from decmesh.scenario.load import load
-from decmesh.stability.agreement import agreement
 from tests.decmesh.metrics.network.failure_text import described
 
 BRAKED = {"unattended.how": "braked"}

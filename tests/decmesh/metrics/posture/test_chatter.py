@@ -10,9 +10,9 @@ from decmesh.metrics.posture.chatter import Chatter, chatter, chatter_clauses, t
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats
 from protocol.robot.gains import load_stiffness_nm_rad
+from tests.decmesh.prediction.bodies import four_joints
 from tests.decmesh.recordings import run
 from tests.decmesh.spools import SHORT
-from tests.decmesh.stability.bodies import four_joints
 
 TICK_S = 1e-3
 

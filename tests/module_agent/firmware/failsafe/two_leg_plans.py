@@ -9,10 +9,10 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.prediction.loop.parts import add_typical_parts
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import read_scenario
-from decmesh.stability.parts import add_typical_parts
 from decmesh.tolerance.plans.fault_tables import event_tables
 from decmesh.tolerance.plans.faults import Fault, outage_targets
 from plant_server.body.stance import FOOT_COLUMNS, SoleContact

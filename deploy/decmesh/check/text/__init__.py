@@ -1,0 +1,1 @@
+"""The lines that `check` prints, by subject."""

@@ -1,0 +1,1 @@
+"""The linearised control loop: its stability and margins, with elections and with a cut link."""
