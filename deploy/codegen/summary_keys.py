@@ -16,6 +16,7 @@ from decmesh.metrics.posture.indices import Elections, Energy, Indices
 from decmesh.metrics.posture.sole_needed import SoleNeeded
 from decmesh.metrics.summary import SummaryKeys, WarningKeys
 from decmesh.recording.mcu_load import McuLoad
+from decmesh.upgrade.earlier_boards import EarlierBoards
 from deploy.codegen.markdown import attribute_docs, table
 
 PARTS: dict[str, type] = {
@@ -41,7 +42,10 @@ PARTS: dict[str, type] = {
     "realtime.boards.knee": BoardKeys,
 }
 """Type of the object at each path. TS and knee stand for any variable and any joint."""
-MERGED: dict[type, tuple[type, ...]] = {Elections: (LatencySummary, LeaderSummary, FailoverSummary)}
+MERGED: dict[type, tuple[type, ...]] = {
+    Elections: (LatencySummary, LeaderSummary, FailoverSummary),
+    FailsafeSummary: (EarlierBoards,),
+}
 """Types whose object also has the keys of others."""
 
 

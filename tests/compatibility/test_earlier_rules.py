@@ -10,7 +10,6 @@ import numpy as np
 import pytest
 
 from decmesh import Scenario
-from decmesh.cli.explain import EARLIER_RULES
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import durations
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
@@ -21,7 +20,7 @@ from decmesh.recording.trajectory import simulated
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.uses import CHECK
 from decmesh.upgrade import earlier_rules
-from decmesh.upgrade.origin import CHANGED_RULES, ENCODER_FIX
+from decmesh.upgrade.origin import CHANGED_RULES, EARLIER_RULES, ENCODER_FIX, RULES_DECLARATIONS
 from decmesh.upgrade.scenario_files import EFFECT
 from module_agent.backend import BACKEND_VARIABLE
 from protocol.process.exit_codes import ExitCode
@@ -65,6 +64,17 @@ def test_only_the_stored_rules_repeat_the_motion(spool):
 def test_a_new_run_rejects_a_scenario_with_earlier_rules():
     with pytest.raises(AssertionError, match="stored_factory"):
         simulated(read_recording(FOLDER / "version-1.spool").trajectory.scenario)
+
+
+def test_only_the_upgrade_package_names_the_events_of_earlier_rules():
+    upgrade = Path(earlier_rules.__file__).parent
+    names = [kind.__name__ for kind in RULES_DECLARATIONS]
+    users = {
+        file.parent
+        for file in upgrade.parent.rglob("*.py")
+        if any(map(file.read_text().__contains__, names))
+    }
+    assert users == {upgrade}
 
 
 def assigned_attributes(*classes):
