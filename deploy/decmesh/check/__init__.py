@@ -6,5 +6,5 @@ The verdicts that give exit code 24             failures
 The runs that can refute a prediction           trial_run, sideways_check
 Settings that remove a problem                  remedy_search, advice, network_remedies
 The recommended rounds                          applied_rounds
-The wording                                     text/
+The output                                      report, scenario_warnings, text/
 """

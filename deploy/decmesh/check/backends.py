@@ -1,6 +1,6 @@
 """The implementations that would run a scenario's boards and its tick loop."""
 
-from module_agent.backend import BackendChoice, choose_backend
+from module_agent.backend import BackendChoice, IgnoredVariable, choose_backend
 from module_agent.firmware.config import board_config
 from protocol.robot.scenario import Scenario
 
@@ -12,10 +12,10 @@ def board_backends(scenario: Scenario) -> dict[str, BackendChoice]:
     external = BackendChoice("external", "the scenario specifies a command")
     for board in scenario.boards:
         if board.controller is not None and board.compiled is not None:
-            backend, reason = built_in[board.joint]
+            choice = built_in[board.joint]
             place = f"on an emulated {board.mcu.core}" if board.mcu else "as a host library"
-            reason += f"; {board.controller.reference} runs {place}"
-            built_in[board.joint] = BackendChoice(backend, reason)
+            reason = f"{choice.reason}; {board.controller.reference} runs {place}"
+            built_in[board.joint] = choice._replace(reason=reason)
         elif (mcu := board.mcu) is not None:
             firmware = scenario.rig.firmware.get(board.joint, "built-in firmware")
             reason = f"{firmware} on an emulated {mcu.core} at {mcu.clock_mhz:g} MHz"
@@ -37,7 +37,7 @@ def backend_lines(
     if tick_loop is not None:
         choices["tick loop of in-process runs"] = tick_loop
     return [
-        f"{subject}: {backend} ({reason})"
-        for subject, (backend, reason) in choices.items()
-        if verbose or backend == "Python" or "is ignored" in reason
+        f"{subject}: {choice.backend} ({choice.reason})"
+        for subject, choice in choices.items()
+        if verbose or choice.backend == "Python" or isinstance(choice, IgnoredVariable)
     ]

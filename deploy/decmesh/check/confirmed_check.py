@@ -16,9 +16,8 @@ from decmesh.check.applied_rounds import (
     with_recommendation,
     with_replayed_rounds,
 )
-from decmesh.check.failures import ELECTIONS_FAIL, failures
+from decmesh.check.failures import NegativeVerdict, failures
 from decmesh.check.overrides import Apply, Overrides
-from decmesh.check.text.advice_text import REFUTED
 from decmesh.check.trial_run import trial_obstacle, trial_problems
 from decmesh.metrics.judging.judgement import Reason, Status
 from decmesh.metrics.judging.kinds import VerdictKind
@@ -27,7 +26,7 @@ from decmesh.prediction.loop.blas_threads import one_blas_thread
 from decmesh.prediction.network.bus import is_overloaded
 from decmesh.prediction.network.late_links import late_ticks
 from decmesh.prediction.network.loss_rounds import loss_rounds, may_isolate
-from decmesh.prediction.stability import Stability, has_problem, overall
+from decmesh.prediction.stability import Refutation, Stability, has_problem, overall
 from decmesh.progress import spinner
 from decmesh.scenario.traces.loops import Loop, link_loops
 from decmesh.scenario.traces.steps import state_lengths
@@ -35,6 +34,7 @@ from protocol.robot.network import Link
 from protocol.robot.scenario import Scenario
 lazy from decmesh.check.remedy_search import with_remedy
 
+REFUTED = "the best change that was found still fails a trial run"
 PARTIAL_TRIAL = "the trial run omits the worst part of the trace"
 LASTING_S, NEAR_SHARE = 3, 0.9
 
@@ -69,11 +69,12 @@ def confirmed_stability(
         if result.advice and not obstacle and (problems := trial(result.advice)):
             reason = f"a trial run with the advice is inconclusive: {problems[0].message}"
             if failure := _failure(problems):
-                reason = f"{REFUTED} ({', '.join(result.advice)}): {failure}"
+                reason = Refutation(f"{REFUTED} ({', '.join(result.advice)}): {failure}")
                 result = recommend(found._replace(advice=()))
             result = result._replace(unconfirmed=reason)
         if obstacle:
-            predicted = (ELECTIONS_FAIL,) if agreement and most_would_fail(scenario) else ()
+            is_predicted = agreement and most_would_fail(scenario)
+            predicted = (NegativeVerdict.ELECTIONS_FAIL,) if is_predicted else ()
             result = result._replace(unconfirmed=obstacle, failures=predicted)
         elif not failures(scenario, result):
             show("trial run")
@@ -89,7 +90,11 @@ def concluded(scenario: Scenario, result: Stability) -> Stability:
 
 
 def slow_start_s(loop: Loop, tick_s: float) -> int:
-    """Return the first second from which a trace's median delay stays near its highest level."""
+    """Return the first second from which a trace's median delay stays near its highest level.
+
+    A level must last `LASTING_S`. With medians of 2, 30, 2, 20, 20, 20 and 2 ticks per second, the
+    spike of 30 does not count, so the result is second 3.
+    """
     states, ticks = zip(*state_lengths(loop.steps, loop.ticks), strict=True)
     delays = np.repeat([state.delay_ticks for state in states], ticks)
     medians = [np.median(s) for s in np.array_split(delays, int(loop.ticks * tick_s) or 1)]

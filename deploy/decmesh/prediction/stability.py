@@ -109,6 +109,12 @@ class SidewaysStability(NamedTuple):
     """The observation behind the verdict, or the reason why it is None."""
 
 
+class Refutation(str):
+    """A value of `Stability.unconfirmed`: advice was withdrawn, because its trial run failed."""
+
+    __slots__ = ()
+
+
 class Stability(NamedTuple):
     """Result of the stability analysis. `failures` is empty if `check` exits with 0."""
 

@@ -18,6 +18,7 @@ from decmesh.scenario.reading import WrittenScenario, read_layers, read_scenario
 from decmesh.scenario.user_code.controllers import MayImport
 from decmesh.scenario.uses import Execution, Topic, Use
 from decmesh.upgrade.scenario_files import resolved_notes
+from decmesh.upgrade.trace_notes import with_details
 from protocol.process.scenario_loader import is_resolved, read_stored
 from protocol.robot.scenario import Scenario
 
@@ -79,7 +80,7 @@ def prepare(
     if use.execution is not Execution.NONE:
         require_zstd()
     if isinstance(source, str) and is_resolved(source):
-        scenario = load(source, list(settings))
+        scenario = with_details(load(source, list(settings)))
         notes = tuple(resolved_notes(read_stored(source)))
         return Prepared(WrittenScenario(Path(source), {}, []), scenario, use, (), (), notes)
     written, files, assigned = read_draft(source) if isinstance(source, str) else source

@@ -8,8 +8,8 @@ import pytest
 
 import decmesh
 from decmesh.check import remedy_search
-from decmesh.check.confirmed_check import confirmed_stability
-from decmesh.check.text.advice_text import NOT_FOUND, REFUTED, advice_lines, event_notes
+from decmesh.check.confirmed_check import REFUTED, confirmed_stability
+from decmesh.check.text.advice_text import NOT_FOUND, advice_lines, event_notes
 from decmesh.prediction.network.bus import is_overloaded
 from decmesh.prediction.network.late_links import late_ticks, waiting_overrides
 from decmesh.scenario.load import load

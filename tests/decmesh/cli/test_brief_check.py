@@ -7,7 +7,6 @@ import pytest
 from typer.testing import CliRunner
 
 from decmesh.cli.application import app
-from decmesh.scenario.traces.steps import REPLAY_NOTES
 from tests.decmesh.prediction.network.ping_logs import round_trips, write_log
 
 pytestmark = pytest.mark.slow
@@ -29,7 +28,7 @@ def test_the_answer_on_the_rounds_omits_what_verbose_and_json_keep(tmp_path):
     assert len(brief.splitlines()) <= 12
     assert "% loss (weighted by time)" in brief
     warnings = json.loads(check(*settings, "--json"))["warnings"]
-    assert any(REPLAY_NOTES[0] in each for each in warnings)
+    assert any(": the run uses only " in each for each in warnings)
 
 
 def test_the_rounds_for_a_detour_do_not_undo_the_recommended_ones():

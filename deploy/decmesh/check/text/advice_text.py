@@ -8,8 +8,9 @@ from decmesh.prediction.network.bus import is_overloaded
 from decmesh.prediction.network.late_links import late_ticks, waiting_overrides
 from decmesh.prediction.network.rounds import has_loss, ignores_loss
 from decmesh.prediction.network.trial_events import omitted_events
-from decmesh.prediction.stability import Stability, is_unstable, overall
+from decmesh.prediction.stability import Refutation, Stability, is_unstable, overall
 from decmesh.scenario.bus_forecast import fits_without_backfill
+from decmesh.scenario.finding import Finding
 from protocol.process import scenario_loader
 from protocol.process.shell import quote_path, set_options
 from protocol.robot.event_text import EventFormatter
@@ -17,7 +18,7 @@ from protocol.robot.scenario import Scenario
 
 NAMED_EVENTS_MAX = 3
 NOT_FOUND = "no stabilising change was found"
-REFUTED = "the best change that was found still fails a trial run"
+NO_OVERRIDES = "a resolved scenario accepts no --set; apply the settings to its TOML file"
 UNDECIDED_BUS = "the analysis cannot decide whether this bus suffices; test it with a cut"
 ROTOR_NOTE = (
     "the advice below is a change of hardware: armature_kg_m2 is a motor's rotor inertia times its"
@@ -46,7 +47,7 @@ def advice_lines(
 
     They do not repeat the `obstacle` to a trial run, with which the report begins.
     """
-    if result.unconfirmed and result.unconfirmed.startswith(REFUTED):
+    if isinstance(result.unconfirmed, Refutation):
         return [result.unconfirmed]
     is_new = result.unconfirmed and result.unconfirmed != obstacle
     notes = [f"not confirmed: {result.unconfirmed}"] if is_new else []
@@ -95,7 +96,12 @@ def warning_remedy(result: Stability, *, as_json: bool) -> str | None:
     """Return the text that replaces a warning's partial fix. In JSON, each warning stands alone."""
     if not result.advice:
         return None
-    return f"use {set_options(result.advice)}" if as_json else "the advice at the end covers this"
+    return use_options(result.advice) if as_json else "the advice at the end covers this"
+
+
+def use_options(overrides: Sequence[str]) -> Finding:
+    """Return the clause that advises these overrides."""
+    return Finding(f"use {set_options(overrides)}", has_override=bool(overrides))
 
 
 def event_notes(scenario: Scenario) -> list[str]:

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from decimal import ROUND_CEILING, Context
 
+from decmesh.check.text.advice_text import use_options
 from decmesh.prediction.network.bus import (
     COMPACT,
     data_ages,
@@ -16,11 +17,11 @@ from decmesh.scenario.bus_forecast import (
     fits_without_backfill,
     frame_sizes,
 )
+from decmesh.scenario.finding import Finding
 from decmesh.scenario.line_text import line_loads_text
 from plant_server.bus.frame_times import frame_time_ns
 from plant_server.bus.links import largest_frame_sizes
 from protocol.counts import first_names
-from protocol.process.shell import set_options
 from protocol.robot.bus import CAN_BIT_RATE_MAX, BusSettings
 from protocol.robot.scenario import Scenario
 
@@ -54,13 +55,13 @@ def bus_warnings(
         problem = f"a load of {load} overloads the bus{where}"
         if forecast.load <= 1.0:
             problem = f"at a load of {load}, frames wait too long for the bus{where}"
-        fix = remedy or f"to end only the overload, {_remedies(scenario, scenario.bus)}"
+        fix = remedy or _remedies(scenario, scenario.bus)
         # The forecast of a ring has a backfill in every frame, which only faults cause.
         when = ", at least after a fault" * scenario.has_compact_copies
         effect = f", so frames are dropped{when}"
         if fits_without_backfill(scenario):
             effect = " only if every frame has a second sample, as for a moment after a fault"
-        yield f"bus: {problem}{effect}; {fix}"
+        yield Finding.of(f"bus: {problem}{effect}", fix)
     if starved := [directed_name(scenario, link) for link in forecast.links if link.starved]:
         yield f"bus: starved links: {first_names(starved, NAMED_MAX)}; reduce the load"
     tick_ms, ages = 1e3 * scenario.run.tick_s, data_ages(scenario, forecast)
@@ -77,10 +78,11 @@ def bus_warnings(
     omits = forecast.overloaded or scenario.bus.every_ticks > vote_repeats(scenario)
     if omits and election.rule is None and election.active_protocol.may_stay_silent:
         params = " --set 'election.params={}'" * bool(election.params)
-        yield (
+        yield Finding(
             f"election.protocol: '{election.protocol}' does not repeat a message that the bus"
             " skips or drops; as an alternative to more repeats, use"
-            f" --set election.protocol=max-consensus{params}, or a bus that carries every frame"
+            f" --set election.protocol=max-consensus{params}, or a bus that carries every frame",
+            has_override=True,
         )
     if _exceeds_slot(scenario, scenario.bus):
         yield (
@@ -94,7 +96,7 @@ def _overloaded_lines(forecast: BusForecast) -> str:
     return f" ({first_names(names, NAMED_MAX)})" if names and len(forecast.lines) > 1 else ""
 
 
-def _remedies(scenario: Scenario, bus: BusSettings) -> str:
+def _remedies(scenario: Scenario, bus: BusSettings) -> Finding:
     rate = "data_bit_rate" if bus.kind == "can-fd" else "bit_rate"
     remedies = (
         [] if bus.kind == "can" and bus.bit_rate == CAN_BIT_RATE_MAX else [f"raise bus.{rate}"]
@@ -104,7 +106,8 @@ def _remedies(scenario: Scenario, bus: BusSettings) -> str:
     fixes = [overload_fix(scenario), wiring_fix(scenario)]
     if fixes[0] != (COMPACT,):  # Further lines, unlike a sending interval, keep the data fresh.
         fixes.reverse()
-    return ", or ".join([*(f"use {set_options(fix)}" for fix in fixes if fix), *remedies])
+    choices = Finding.of(*(use_options(fix) for fix in fixes if fix), *remedies, separator=", or ")
+    return Finding.of("to end only the overload", choices, separator=", ")
 
 
 def _exceeds_slot(scenario: Scenario, bus: BusSettings) -> bool:

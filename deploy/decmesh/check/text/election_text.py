@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from math import ceil, inf
 
+from decmesh.check.text.advice_text import use_options
 from decmesh.prediction.agreement import Agreement, is_worst_loss_brief
 from decmesh.prediction.network.expired_samples import expired_sample
 from decmesh.prediction.network.loss_rounds import (
@@ -18,11 +19,11 @@ from decmesh.prediction.network.trace_rounds import EACH_SIDE
 from decmesh.prediction.network.tree_flooding import MILLIONTH
 from decmesh.prediction.network.vote_flood import REPEATS, vote_repeats
 from decmesh.prediction.stability import Stability
+from decmesh.scenario.finding import Finding
 from decmesh.scenario.timers import free_drift_ppm, leases_can_overlap
 from decmesh.tabular.confidence import bound_text
 from decmesh.tabular.percentages import POSITIONAL_MIN, probability_percent
 from protocol.counts import counted
-from protocol.process.shell import set_options
 from protocol.robot.compact_limits import ROUND_MAX
 from protocol.robot.scenario import Scenario
 
@@ -82,15 +83,14 @@ def election_warnings(
         remedy = "synchronise the timers first"
     elif expired_sample(scenario):
         remedy = "reduce the delay first"
-    fix = remedy or f"use {set_options(agreement.fix)}"
-    return ["; ".join([*problems, fix])]
+    return [Finding.of(*problems, remedy or use_options(agreement.fix))]
 
 
 def _trace_warning(rounds: int, fix: tuple[str, ...], remedy: str | None) -> str:
     problem = f"election.rounds: {rounds} rounds are too few for this trace"
     if EACH_SIDE in fix:
         problem = "election.incomplete: 'keep-last' discards epochs with a late or lost vote"
-    return f"{problem}; {remedy or f'use {set_options(fix)}'}"
+    return Finding.of(problem, remedy or use_options(fix))
 
 
 def agreement_lines(scenario: Scenario, result: Stability, *, verbose: bool = True) -> list[str]:
@@ -145,7 +145,7 @@ def _failed_line(scenario: Scenario, under_loss: LossRounds, *, may_isolate: boo
         return f"{subject}: {NO_BOUND}"
     mean, worst = (_rate(each.rate, is_bound=bool(reason)) for each in under_loss[:2])
     rates = f"{worst} for the worst-placed winner"
-    if worst != TINY_RATE:
+    if under_loss.worst.rate >= MILLIONTH:
         rates += f", {mean} as the mean of all winners"
     return f"{subject}: {rates} ({basis})"
 

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from decmesh.prediction.network.expired_samples import expired_sample
 from decmesh.prediction.network.silences import longest_silences, simulated_ticks, used_links
+from decmesh.scenario.finding import Finding
 from protocol.counts import first_names
 from protocol.robot.scenario import Scenario
 
@@ -20,13 +21,15 @@ def timeout_warnings(scenario: Scenario) -> Iterator[str]:
     joints, tick_ms = scenario.joints, 1e3 * scenario.run.tick_s
     links = [f"{joints[sender]} → {joints[other]}" for sender, other in tripped]
     longest_ticks = max(silences.values())
-    fix = f"use at least --set network.neighbour_timeout_ms={(longest_ticks + 1) * tick_ms:.12g}"
+    override = f"network.neighbour_timeout_ms={(longest_ticks + 1) * tick_ms:.12g}"
+    fix = Finding(f"use at least --set {override}", has_override=True)
     if longest_ticks + 1 >= simulated_ticks(scenario, used_links(scenario)):
-        fix = "no timeout is long enough while a link delivers no frame"
-    yield (
+        fix = Finding("no timeout is long enough while a link delivers no frame")
+    yield Finding.of(
         f"network.neighbour_timeout_ms: {timeout_ticks * tick_ms:g} ms is too short, so boards take"
         f" working neighbours for absent; the links {first_names(links, NAMED_MAX)} can be silent"
-        f" for up to {longest_ticks * tick_ms:g} ms without any event; {fix}"
+        f" for up to {longest_ticks * tick_ms:g} ms without any event",
+        fix,
     )
 
 

@@ -2,12 +2,14 @@
 
 from collections.abc import Iterator, Sequence
 
+from decmesh.check.text.advice_text import NO_OVERRIDES, use_options
 from decmesh.prediction.network.recommended_rounds import Recommendation, RejectedRounds
 from decmesh.prediction.network.rounds_study import study_arguments, study_cause
 from decmesh.prediction.network.trace_rounds import Percentiles, TraceElections
 from decmesh.prediction.network.tree_flooding import THOUSANDTH
 from decmesh.prediction.network.vote_flood import REPEATS
 from decmesh.prediction.stability import Stability, is_unstable
+from decmesh.scenario.finding import Finding
 from decmesh.tabular.confidence import bound_text
 from decmesh.tabular.percentages import probability_percent
 from protocol.counts import counted
@@ -17,7 +19,7 @@ from protocol.robot.scenario import Scenario
 GOAL = "at most 1 in 1,000 elections fails"
 NO_ROUNDS = "no number of rounds gives 1 failed election in 1,000"
 ONLY_ELECTIONS = "  this covers only the elections, not the instability below"
-RESOLVED = "  a resolved scenario accepts no --set; apply the settings to its TOML file"
+RESOLVED = f"  {NO_OVERRIDES}"
 
 
 def recommendation_lines(
@@ -39,7 +41,7 @@ def recommendation_lines(
             return [*_on_trace(scenario, found, agreement.on_trace), *caveat]
         suffices = under_loss is not None and under_loss.worst.rate <= THOUSANDTH
         lines = _answer(scenario, found, suffices=suffices and not result.advice)
-        return lines + [RESOLVED] * (is_resolved and "--set " in lines[0]) + caveat
+        return lines + [RESOLVED] * (is_resolved and Finding.of(*lines).has_override) + caveat
     if (cause := study_cause(scenario)) is None:
         return []
     line = f"no rounds can be recommended for {cause}; measure them with"
@@ -121,7 +123,8 @@ def _answer(
     if isinstance(recommended, RejectedRounds):
         return [f"so that {GOAL}, {obstacle}"]
     if rounds is None or decision_s is None or share is None:
-        return [f"{NO_ROUNDS}: {obstacle}"]
+        assert obstacle is not None
+        return [Finding.of(NO_ROUNDS, obstacle, separator=": ")]
     election, values = scenario.election, dict(each.split("=", 1) for each in overrides)
     repeats = f" and repeats = {values[REPEATS]}" if REPEATS in values else ""
     goal, may_have_none = f"so that {GOAL}", election.has_own_timers
@@ -130,7 +133,7 @@ def _answer(
         goal = _trace_goal(trace)
     line = f"recommended: {counted(rounds, 'round')}{repeats}, {goal}"
     if not (suffices and rounds == election.rounds):
-        line += f"; use {set_options(overrides)}"
+        line = Finding.of(line, use_options(overrides))
     elif trace is None or trace.failed_recommended <= THOUSANDTH:
         line += "; the current election settings suffice"
     if election.active_protocol.has_one_winner_at_most:

@@ -7,6 +7,7 @@ from decmesh.prediction.network.bus import is_overloaded
 from decmesh.prediction.network.recommended_rounds import Recommendation
 from decmesh.prediction.network.rounds import can_count, ignores_loss
 from decmesh.prediction.redundancy import Redundancy, pasted_lines
+from decmesh.scenario.finding import Finding
 from decmesh.scenario.messages.remedies import extends_line
 from protocol.counts import first_names
 from protocol.process.shell import set_options
@@ -57,7 +58,8 @@ def redundancy_warnings(
     shorter = "several shorter spare links, or " * any(each.hops > 2 for each in late)  # noqa: PLR2004 - a triangle
     is_too_slow = result.unstable_delays or lacks_rounds
     fixes = filter(None, ["faster links" * is_too_slow, set_options(fix)])
-    yield f"network.spare_links: {'; '.join(problems)}; use {shorter}{' and '.join(fixes)}"
+    line = f"network.spare_links: {'; '.join(problems)}; use {shorter}{' and '.join(fixes)}"
+    yield Finding(line, has_override=bool(fix))
 
 
 def bridge_lines(

@@ -16,6 +16,7 @@ from decmesh.prediction.network.rounds import (
 )
 from decmesh.prediction.network.tree_flooding import ROUNDING, THOUSANDTH
 from decmesh.prediction.network.vote_flood import REPEATS, vote_repeats
+from decmesh.scenario.finding import Finding
 from decmesh.scenario.timers import timer_spread_ticks
 from decmesh.tabular.percentages import probability_percent
 from module_agent.firmware.election.lease import GUARD_ROUNDS
@@ -102,9 +103,10 @@ def _setting_obstacle(scenario: Scenario) -> str | None:
     if expired_sample(scenario) is not None:
         return "the delay isolates boards; reduce it first"
     if scenario.election.incomplete == "keep-last":
-        return (
+        return Finding(
             "'keep-last' discards each epoch with a lost frame; check again with"
-            " --set election.incomplete=each-side"
+            " --set election.incomplete=each-side",
+            has_override=True,
         )
     return None
 

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from itertools import pairwise
 
+from decmesh.scenario.finding import Finding
 from protocol.process.streams import one_line
 from protocol.robot.events import LinkChange
 from protocol.robot.link_traces import LinkTraces
@@ -33,3 +34,10 @@ def link_notes(scenario: Scenario) -> Iterator[str]:
             "a board applies one change per period, so it can lag behind the trace; increase the"
             " loop rate, or measure less often"
         )
+
+
+def marked_link_notes(scenario: Scenario) -> Iterator[Finding]:
+    """Yield the `link_notes`, with those on the replay of a trace marked as details."""
+    schedule = scenario.rig.link_schedule
+    details = set(map(one_line, schedule.details if schedule else ()))
+    return (Finding(line, is_detail=line in details) for line in link_notes(scenario))
