@@ -6,7 +6,7 @@ import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.silent_boards import silent_boards
-from decmesh.metrics.judging.requirements import checked_requirement, requirement_results
+from decmesh.metrics.judging.requirements import checked_requirement
 from decmesh.scenario.load import load
 from protocol.robot.events import Departure, FreshTorque, StaleTorque, Unplug
 from tests.decmesh.recordings import read_back, run
@@ -32,7 +32,7 @@ OVERLOADED = Host(busy=0.1, busy_ns=20 * MS)
 def test_each_gate_fails_for_its_own_cause(host, met):
     scenario = load("paper", ["run.mode=realtime", "run.duration_s=0.4"])
     analysis = RunAnalysis(read_back(NativeRobot(scenario, host).spool()))
-    assert [result.met for result in requirement_results(analysis, GATES)] == met
+    assert [result.met for result in analysis.requirement_results(GATES)] == met
 
 
 @pytest.mark.slow

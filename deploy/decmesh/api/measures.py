@@ -7,7 +7,6 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.requirements import (
     checked_requirement,
     needs_processes,
-    required_value,
 )
 from decmesh.metrics.measures.names import (
     measure_names,
@@ -45,7 +44,7 @@ class Measures(Mapping[str, float | None]):
             raise KeyError(self._obstacle(name) or name)
         run = self._analysis_for([name])
         is_untimed = measure_of(name).kind is Kind.FAILOVER and run.measure(name) is None
-        return None if is_untimed else required_value(run, name)
+        return None if is_untimed else run.required_value(name)
 
     def __contains__(self, name: object) -> bool:
         if isinstance(name, str) and (name in self._known or is_joint_measure(name)):

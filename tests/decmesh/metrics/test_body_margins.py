@@ -162,12 +162,12 @@ def test_the_repeat_of_custom_code_keeps_the_files_of_the_user():
 
 def test_a_late_crash_of_custom_code_gives_no_time():
     run = analysis(custom_robot(last_tick=7990))
-    assert "code failed" in outcome(run, "calm_s").reason
+    assert "code failed" in run.outcome("calm_s").reason
 
 
 def test_a_repeat_with_another_motion_gives_no_time():
     run = analysis(custom_robot(bias_nm=2))
-    assert "did not repeat" in outcome(run, "calm_s").reason
+    assert "did not repeat" in run.outcome("calm_s").reason
 
 
 def test_a_recording_of_custom_code_starts_no_repeat(simulations):

@@ -6,7 +6,7 @@ from math import degrees
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.requirements import requirement_results
+from decmesh.metrics.judging.repeated_measures import REPEATED_FORMULAS
 from decmesh.metrics.measures.names import measure_names
 from decmesh.metrics.measures.record import Undefined
 from decmesh.metrics.measures.table import MEASURES
@@ -33,14 +33,14 @@ def analysis(*settings):
 
 
 def message(run, name):
-    (result,) = requirement_results(run, [f"{name} <= 1"])
+    (result,) = run.requirement_results([f"{name} <= 1"])
     return result.message
 
 
 @pytest.mark.parametrize("case", LACKING)
 def test_every_formula_returns_a_number_or_a_reason(case):
     for name, entry in MEASURES.items():
-        found = entry.formula(analysis(*LACKING[case]))
+        found = REPEATED_FORMULAS.get(name, entry.formula)(analysis(*LACKING[case]))
         assert found.reason if isinstance(found, Undefined) else float(found) == found, name
 
 
@@ -50,7 +50,7 @@ def test_a_run_and_a_study_give_the_same_reason_for_every_measure(case):
     run, scenario = analysis(*LACKING[case]), load("paper", list(LACKING[case]))
     texts = [f"{name} <= 1" for name in measure_names(scenario)]
     row = run_task(StudyTask(0, scenario, measured=FURTHER, follows=False))
-    pairs = zip(requirement_results(run, texts), row_results(texts, row), strict=True)
+    pairs = zip(run.requirement_results(texts), row_results(texts, row), strict=True)
     undefined = [(own, stored) for own, stored in pairs if None in (own.value, stored.value)]
     assert undefined
     for own, stored in undefined:

@@ -26,6 +26,7 @@ from msgspec.structs import replace
 from decmesh.metrics.injected.fault_free import without_faults
 from decmesh.metrics.injected.faults import FaultKind
 from decmesh.metrics.judging.durations import lasting_end, timed_end
+from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.lost_leader import lost_leader
@@ -57,14 +58,16 @@ def open_series(metrics: RunMetrics) -> Iterator[OpenSeries]:
             yield leg.election_failures.open_series
 
 
-def is_faulty(leg: RunMetrics) -> bool:
+def is_faulty(leg: RunMetrics, follow_up: FollowUp | None) -> bool:
     """Return whether the elections of a leg or a planar robot fail its run (rule 1)."""
     if links_fail_most(leg):
         return True
     if leg.has_unprovoked_election_failures:
-        return not leg.elects_without_faults
+        is_refuted = follow_up is not None and follow_up.without_faults == ()
+        return not is_refuted
     stands = any(_stands(leg, series) for series in open_series(leg))
-    return (stands or certain_loss(leg) is not None) and leg.next_leader_tick is None
+    has_recovered = follow_up is not None and follow_up.next_leader_tick(leg.leg_index) is not None
+    return (stands or certain_loss(leg) is not None) and not has_recovered
 
 
 def links_fail_most(leg: RunMetrics) -> bool:
@@ -78,9 +81,9 @@ def certain_loss(leg: RunMetrics) -> Problem | None:
     return Problem(lost.finding, NO_SUCCESSOR) if lost and not lost.is_impaired else None
 
 
-def drift_reason(metrics: RunMetrics) -> Reason | None:
+def drift_reason(metrics: RunMetrics, follow_up: FollowUp | None) -> Reason | None:
     """Return the certain failure of drifting timers, which can lie beyond any follow-up."""
-    has_failed = any(is_faulty(leg) for _, leg in named_legs(metrics))
+    has_failed = any(is_faulty(leg, follow_up) for _, leg in named_legs(metrics))
     if has_failed or (text := drift_text(metrics.trajectory.scenario)) is None:
         return None
     return Reason(
@@ -164,12 +167,6 @@ def _failures_of_repeat(scenario: Scenario, custom: CustomParts, method: str) ->
         each._replace(finding=f"{each.finding}, in a repeat {method}")
         for each in unrecovered_elections(RunMetrics(simulated_again(scenario, custom)), None)
     ]
-
-
-def problem_reason(problem: RunVerdict) -> Reason:
-    """Classify a failure of a longer run, whose failed elections are those without an excuse."""
-    reason = Reason.of(problem)
-    return reason._replace(category=Category.FAULTY_ELECTIONS) if problem.kind == KIND else reason
 
 
 def _stands(leg: RunMetrics, series: OpenSeries) -> bool:

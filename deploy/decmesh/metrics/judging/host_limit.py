@@ -11,7 +11,7 @@ code. It remains a failure in these cases:
 4. There is no such repeat, and an injected fault precedes a failure of the body.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
 from decmesh.metrics.injected.faults import FaultKind
 from decmesh.metrics.injected.silent_boards import silent_boards
@@ -30,25 +30,27 @@ _NOT_OF_THE_BODY = (VerdictKind.BOARD_DEATH, VerdictKind.FAILED_ELECTIONS)
 _NO_STALLS = "use a host that does not stall"
 
 
-def with_host_limit(
-    run: RunMetrics, judgement: Judgement, gate: Gate, repeat: Callable[[], LockstepRepeat | None]
-) -> Judgement:
-    """Add the host's limit if it explains every failure that counts, or else the true cause.
+def needs_lockstep_repeat(run: RunMetrics, judgement: Judgement, gate: Gate) -> bool:
+    """Return whether the result of `with_host_limit` depends on a repeat in lockstep."""
+    failures = _failures(judgement, gate)
+    if _explanation(run, failures) is None:
+        return False
+    return _kinds(failures) != [VerdictKind.BOARD_DEATH] and not run.own_overruns
 
-    `repeat` is called only if the verdict depends on it.
-    """
-    failures = [reason for reason in judgement.counted(gate) if reason.status is Status.FAIL]
-    if not failures or run.realtime is None:
+
+def with_host_limit(
+    run: RunMetrics, judgement: Judgement, gate: Gate, lockstep: LockstepRepeat | None
+) -> Judgement:
+    """Add the host's limit if it explains every failure that counts, or else the true cause."""
+    failures = _failures(judgement, gate)
+    if run.realtime is None or (problem := _explanation(run, failures)) is None:
         return judgement
-    problem = _problem(run, run.realtime, failures)
-    if problem is None or not all(_depends_on_timing(run, reason) for reason in failures):
-        return judgement
-    kinds = list(dict.fromkeys(reason.kind for reason in failures if reason.kind))
+    kinds = _kinds(failures)
     advice = _NO_STALLS if run.stall_losses else _advice(run.realtime)
     if kinds != [VerdictKind.BOARD_DEATH]:
         if run.own_overruns:
             return _with_cause(judgement, failures[0], run.own_overruns[0].text)
-        if (lockstep := repeat()) is None or lockstep.obstacle is not None:
+        if lockstep is None or lockstep.obstacle is not None:
             if _follows_fault(run, kinds):
                 return judgement
             advice = _deciding_command(run.trajectory.scenario)
@@ -60,6 +62,22 @@ def with_host_limit(
         f" [{', '.join(kinds)}]; {advice}"
     )
     return Judgement.of([Reason(Category.HOST_LIMIT, message), *judgement.reasons])
+
+
+def _failures(judgement: Judgement, gate: Gate) -> list[Reason]:
+    return [reason for reason in judgement.counted(gate) if reason.status is Status.FAIL]
+
+
+def _kinds(failures: Sequence[Reason]) -> list[str]:
+    return list(dict.fromkeys(reason.kind for reason in failures if reason.kind))
+
+
+def _explanation(run: RunMetrics, failures: Sequence[Reason]) -> str | None:
+    """Describe how the host missed the rates; None unless that can explain all the failures."""
+    if not failures or run.realtime is None:
+        return None
+    problem = _problem(run, run.realtime, failures)
+    return problem if problem and all(_depends_on_timing(run, each) for each in failures) else None
 
 
 def _depends_on_timing(run: RunMetrics, reason: Reason) -> bool:

@@ -31,15 +31,16 @@ def final_stretches(
     """
     if run.trajectory.is_excerpt:
         return ()
-    by_side = {stretch.side: _with_next_leader(stretch, run) for stretch in run.leaderless}
+    by_side = {stretch.side: stretch for stretch in run.leaderless}
     if follow_up is not None:
+        by_side = {side: _with_next_leader(own, run, follow_up) for side, own in by_side.items()}
         by_side |= {stretch.side: stretch for stretch in follow_up.leaderless or ()}
     return reported(list(by_side.values()), allow)
 
 
-def _with_next_leader(stretch: Leaderless, run: RunMetrics) -> Leaderless:
+def _with_next_leader(stretch: Leaderless, run: RunMetrics, follow_up: FollowUp) -> Leaderless:
     leg = run.legs[stretch.side] if stretch.side else run
-    if (tick := leg.next_leader_tick) is None:
+    if (tick := follow_up.next_leader_tick(leg.leg_index)) is None:
         return stretch
     return stretch._replace(end_s=round(tick * run.trajectory.tick_s, 9), has_ended=True)
 

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Iterator
 from decmesh.metrics.injected.lost_events import LostEvent
 from decmesh.metrics.injected.obstacles import RESTS
 from decmesh.metrics.judging.election_verdict import is_faulty
+from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.full_disk import full_disk_line
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
@@ -25,14 +26,19 @@ def run_reasons(
     warnings: Iterable[RunVerdict],
     lost_events: Iterable[LostEvent],
     requirements: Iterable[RequirementResult],
+    follow_up: FollowUp | None,
 ) -> Iterator[Reason]:
-    """Yield the reasons of a run, except those of its follow-up and its ending."""
+    """Yield the reasons of a run, except those of its follow-up and its ending.
+
+    The `follow_up` can only excuse the run's failed elections.
+    """
     if line := full_disk_line(run.trajectory):
         yield Reason(Category.HOST_LIMIT, line)
     # Each leg with failed elections has one such warning, in the order of the legs.
     warned_legs = (leg for leg in run.legs.values() or [run] if leg.election_failures)
     for reason in map(Reason.of, warnings):
-        if reason.kind == VerdictKind.FAILED_ELECTIONS and is_faulty(next(warned_legs)):
+        is_election = reason.kind == VerdictKind.FAILED_ELECTIONS
+        if is_election and is_faulty(next(warned_legs), follow_up):
             yield reason._replace(category=Category.FAULTY_ELECTIONS)
         else:
             yield reason

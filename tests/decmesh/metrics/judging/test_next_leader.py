@@ -36,7 +36,7 @@ def test_the_first_correct_decision_after_the_end_decides(cut_s, value_ms):
 def test_each_leg_has_its_own_next_leader():
     run = simulated(cut_at_end(0.2, "biped", "right_knee-right_hip"))
     analysis = RunAnalysis(run, follow_up=FollowUpPolicy.REQUIREMENTS)
-    assert [leg.next_leader_tick for leg in analysis.legs.values()] == [None, 602]
+    assert [analysis.follow_up.next_leader_tick(leg) for leg in (0, 1)] == [None, 602]
     assert analysis.requirements[0].value == 202
 
 

@@ -7,9 +7,8 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.metrics.judging.requirements import required_value
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.measures.values import measure
-from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.tolerance.plans.faults import Plan
@@ -46,31 +45,31 @@ def test_fractions_are_those_of_all_scheduled_epochs(seed):
         outage(rng.randrange(ms, ms + 99) / 1e3, rng.randrange(30, 300) / 1e3) for ms in (1, 700)
     ]
     ticks = trajectory(events, "election.period_s=0.01", "link.loss=0.2", f"run.seed={seed}")
-    run = RunMetrics(ticks)
+    run = RunAnalysis(ticks)
     agreed, held = run.epochs.agreed().sum(), len(run.epochs.number)
     assert held < 100
-    assert required_value(run, "none_enabled") == np.mean(~(ticks.enabled[2::10] > 0).any(axis=1))
-    assert required_value(run, "agreed") == measure(run, "agreed") == agreed / 100
-    assert required_value(run, "several_enabled") == measure(run, "several_enabled") > 0
+    assert run.required_value("none_enabled") == np.mean(~(ticks.enabled[2::10] > 0).any(axis=1))
+    assert run.required_value("agreed") == measure(run, "agreed") == agreed / 100
+    assert run.required_value("several_enabled") == measure(run, "several_enabled") > 0
 
 
 @pytest.mark.parametrize("elects", ["true", "false"])
 def test_fractions_without_any_election_stay_undefined(elects):
     ticks = trajectory([outage(0.5, 5)], f"election.enabled={elects}")
-    run = RunMetrics(replace(ticks, epoch=np.full_like(ticks.epoch, NO_EPOCH)))
-    assert [required_value(run, name) for name in FRACTIONS] == [None] * 3
+    run = RunAnalysis(replace(ticks, epoch=np.full_like(ticks.epoch, NO_EPOCH)))
+    assert [run.required_value(name) for name in FRACTIONS] == [None] * 3
 
 
 def test_epochs_before_the_first_reported_election_do_not_count():
     ticks = trajectory([outage(0.51, 0.25)])
     epoch = np.where(ticks.epoch < 3, NO_EPOCH, ticks.epoch)
-    assert required_value(RunMetrics(replace(ticks, epoch=epoch)), "agreed") == 5 / 7
+    assert RunAnalysis(replace(ticks, epoch=epoch)).required_value("agreed") == 5 / 7
 
 
 def test_the_outage_of_one_leg_counts_for_that_leg_and_the_robot():
     events = [outage(0.11, 0.15, f"right_{joint}") for joint in ("ankle", "knee", "hip")]
-    run = RunMetrics(trajectory(events, "run.duration_s=0.4", robot="biped"))
-    values = [required_value(run, f"{side}agreed") for side in ("left_", "right_", "")]
+    run = RunAnalysis(trajectory(events, "run.duration_s=0.4", robot="biped"))
+    values = [run.required_value(f"{side}agreed") for side in ("left_", "right_", "")]
     assert values == [1.0, 0.75, 0.75]
 
 
@@ -100,5 +99,5 @@ def test_a_brown_out_violates_the_requirements_in_python_and_in_a_trial(brown_ou
 
 @pytest.mark.parametrize("duration_s", [0.28, 0.289, 0.29, 0.291, 0.3])
 def test_every_epoch_counts_once_wherever_an_outage_ends(duration_s):
-    run = RunMetrics(trajectory([outage(0.21, duration_s)]))
-    assert required_value(run, "agreed") == pytest.approx(run.epochs.agreed().sum() / 10)
+    run = RunAnalysis(trajectory([outage(0.21, duration_s)]))
+    assert run.required_value("agreed") == pytest.approx(run.epochs.agreed().sum() / 10)

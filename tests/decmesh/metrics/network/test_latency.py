@@ -3,7 +3,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from decmesh.metrics.judging.requirements import required_value
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.network.latency import (
     between_ns,
     decisions_ns,
@@ -14,7 +14,6 @@ from decmesh.metrics.network.latency import (
     waits,
 )
 from decmesh.metrics.network.plugs import plug_timings
-from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import Trajectory
 from tests.decmesh import recordings
@@ -120,9 +119,9 @@ def test_a_single_board_is_always_last_and_has_no_lag() -> None:
 
 
 def test_failed_elections_give_an_in_process_run_no_wall_latency() -> None:
-    run = RunMetrics(recordings.run("lossy", "run.duration_s=1"))
+    run = RunAnalysis(recordings.run("lossy", "run.duration_s=1"))
     assert run.failed_elections
-    assert required_value(run, "wall_latency_p99_ms") is None
+    assert run.required_value("wall_latency_p99_ms") is None
 
 
 def test_a_board_that_never_drove_does_not_get_the_time_of_its_successor() -> None:

@@ -6,7 +6,6 @@ from random import Random
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.requirements import requirement_results
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.text.fault_rows import fault_entries
 from tests.commands import decmesh
@@ -161,7 +160,7 @@ def test_the_summary_and_only_a_violated_requirement_have_the_parts():
     analysis = RunAnalysis(run("paper", *SLOW_BOOT))
     (plug,) = analysis.summary["plugs"]
     assert plug["recovery_parts_ms"] == {"boot": 450, "wait": 30, "agreeing_election": 2}
-    violated, met = requirement_results(analysis, ["recovery_ms <= 300", "recovery_ms <= 500"])
+    violated, met = analysis.requirement_results(["recovery_ms <= 300", "recovery_ms <= 500"])
     assert violated.message == VIOLATED
     assert met.message == "recovery_ms <= 500 is met: the value is 482"
 
@@ -171,8 +170,8 @@ def test_a_requirement_names_the_slowest_repair_of_its_leg():
         'event=[{at_s=0.1, do="unplug", joint="right_knee", duration_s=0.1},'
         ' {at_s=0.12, do="cut", link="left_knee-left_hip", duration_s=0.23}]'
     )
-    metrics = RunMetrics(run("biped", "run.duration_s=0.5", "unattended.how=braked", events))
-    left, both = requirement_results(metrics, ["left_recovery_ms < 1", "recovery_ms < 1"])
+    metrics = RunAnalysis(run("biped", "run.duration_s=0.5", "unattended.how=braked", events))
+    left, both = metrics.requirement_results(["left_recovery_ms < 1", "recovery_ms < 1"])
     assert left.message.endswith(
         "52 (wait for an election 50 ms, agreeing election 2 ms),"
         " after the repair of left_knee-left_hip at 0.35 s"

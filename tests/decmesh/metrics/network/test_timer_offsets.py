@@ -70,10 +70,10 @@ def test_the_remedy_works():
 
 
 def test_only_free_timers_with_unequal_skews_are_bound_to_fail():
-    assert "after about 500 s" in drift_reason(analysis(*CRYSTALS)).message
-    assert drift_reason(analysis(*CRYSTALS, GOSSIP)) is None
-    assert drift_reason(analysis(*CRYSTALS, "election.enabled=false")) is None
-    assert drift_reason(analysis("board.*.clock.skew_ppm=5")) is None
+    assert "after about 500 s" in drift_reason(analysis(*CRYSTALS), None).message
+    assert drift_reason(analysis(*CRYSTALS, GOSSIP), None) is None
+    assert drift_reason(analysis(*CRYSTALS, "election.enabled=false"), None) is None
+    assert drift_reason(analysis("board.*.clock.skew_ppm=5"), None) is None
 
 
 @pytest.mark.parametrize("late", ["ankle", "hip"])
