@@ -9,6 +9,7 @@ from textwrap import wrap
 from typing import NamedTuple
 
 from decmesh.scenario.load import resolved
+from decmesh.scenario.problems import problems_of
 from decmesh.scenario.reading import WrittenScenario, extended
 from decmesh.scenario.schema.units import Table
 from decmesh.scenario.ticks import ResolutionError
@@ -99,8 +100,7 @@ class GeneratedFile(NamedTuple):
         try:
             return self.resolve(robot)
         except ScenarioError as error:
-            line = str(error).partition("\n")[0].removeprefix(f"{robot.path}: ")
-            return f"it is invalid for this robot: {line}"
+            return f"it is invalid for this robot: {problems_of(error)[0].within(robot.path)}"
 
 
 class Omission(NamedTuple):

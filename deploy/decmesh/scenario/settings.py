@@ -24,6 +24,7 @@ from typing import Any
 from decmesh.scenario.chain.expansion import MODULES_KEY, ChainBoards, expand_chain
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.messages.pasted_text import INVISIBLE, plain_syntax
+from decmesh.scenario.problems import SET, Problem
 from decmesh.scenario.ticks import ResolutionError
 from protocol.robot.biped import PITCH_JOINTS
 
@@ -54,6 +55,23 @@ _ONE_OF_TWO_LEGS = re.compile(r"(left|right)_\w+|\w+_(roll|yaw)\d*")
 class KeyPathError(LookupError):
     """A key's path does not exist. The message, if any, lists the alternatives."""
 
+    def __init__(
+        self, advice: str = "", *, has_suggestion: bool = False, lacks_entry: bool = False
+    ) -> None:
+        super().__init__(advice)
+        self.has_suggestion = has_suggestion
+        """Whether the advice names the entry that the user probably meant."""
+        self.lacks_entry = lacks_entry
+        """Whether the advice is to add an entry to a list."""
+
+
+class UnreachableKey(Problem, frozen=True, kw_only=True):
+    """A setting whose path does not exist. Its `key` is the whole `key=value`."""
+
+    name: str
+    """The part before the `=`."""
+    error: KeyPathError
+
 
 def in_applicable_order(settings: Sequence[str]) -> list[str]:
     """Move those settings to the front that decide which boards the others can name."""
@@ -62,17 +80,18 @@ def in_applicable_order(settings: Sequence[str]) -> list[str]:
     return sorted(settings, key=lambda setting: [*first, keys[setting]].index(keys[setting]))
 
 
-def apply_setting(tree: dict[str, Any], setting: str) -> Iterator[str]:
+def apply_setting(tree: dict[str, Any], setting: str) -> Iterator[Problem]:
     """Apply `key=value` to the tables of a scenario, or yield an error if that fails."""
     key, separator, text = (part.strip() for part in setting.partition("="))
     if not separator:
-        yield f"--set {setting}: expected key=value, such as run.duration_s=2"
+        yield Problem(setting, "expected key=value, such as run.duration_s=2", option=SET)
         return
     key = plain_syntax(key).strip()
     try:
         put(tree, key, _free_text(text) if key == FREE_TEXT_KEY else value_of(text))
     except KeyPathError as error:
-        yield f"--set {setting}: unknown key {key!r}{error}"
+        reason = f"unknown key {key!r}{error}"
+        yield UnreachableKey(setting, reason, option=SET, name=key, error=error)
 
 
 def value_of(text: str) -> Any:
@@ -123,7 +142,7 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
         _check_body_key(tree, inner)
     adds_link = first == LINK and inner and not _is_number(inner[0])
     if first in LISTS and inner and first not in tree and not adds_link:
-        raise KeyPathError(_no_entry(first, inner[0], []))
+        raise _no_entry(first, inner[0], [])
     try:
         if adds_link:
             *link_names, parameter = inner
@@ -304,7 +323,7 @@ def _entries(entries: list[Any], key: str, list_name: str) -> Sequence[int]:
     if list_name not in NAMED_BY or _is_number(key):
         if list_name == "event" and not -len(entries) <= int(key) < len(entries):
             indices = "0" if len(entries) == 1 else f"0 to {len(entries) - 1}"
-            raise KeyPathError(_no_entry(list_name, key, [indices] if entries else []))
+            raise _no_entry(list_name, key, [indices] if entries else [])
         return [int(key)]
     names = [str(entry.get(NAMED_BY[list_name])) for entry in entries]
     if list_name == "event":
@@ -314,7 +333,7 @@ def _entries(entries: list[Any], key: str, list_name: str) -> Sequence[int]:
     if not selected and list_name == "event":
         selected = [index for index, entry in enumerate(entries) if _is_link_fault(entry, key)]
     if not selected:
-        raise KeyPathError(_no_entry(list_name, key, list(dict.fromkeys(names))))
+        raise _no_entry(list_name, key, list(dict.fromkeys(names)))
     return selected
 
 
@@ -325,8 +344,8 @@ def _is_link_fault(event: dict[str, Any], name: str) -> bool:
     return name == FAULTS and event.get("do") in FAULT_NAMES
 
 
-def _no_entry(list_name: str, key: str, choices: list[str]) -> str:
-    """Return the advice for a key that selects no entry of a top-level list."""
+def _no_entry(list_name: str, key: str, choices: list[str]) -> KeyPathError:
+    """Return the error for a key that selects no entry of a top-level list."""
     add = f"add one as a [[{list_name}]] table"
     if list_name == "event":
         add = "add one as an [[event]] table"
@@ -334,11 +353,14 @@ def _no_entry(list_name: str, key: str, choices: list[str]) -> str:
         if list_name == "event":
             kind = key if key.isalpha() else "push"
             add += f""", or set 'event=[{{at_s=1, do="{kind}", ...}}]'"""
-        return f"; the scenario has no {'link fault' if list_name == LINK else list_name}s; {add}"
+        noun = "link fault" if list_name == LINK else list_name
+        return KeyPathError(f"; the scenario has no {noun}s; {add}", lacks_entry=True)
+    has_suggestion = not _is_number(key) and closest_name(key, choices) is not None
     advice = f"choose from {choices[0]}" if _is_number(key) else hint(key, choices)
-    if list_name == "event" and advice.startswith("choose"):
-        return f"; the scenario has no such event; {advice}, or {add}"
-    return f"; {advice}"
+    if list_name == "event" and not has_suggestion:
+        advice = f"the scenario has no such event; {advice}, or {add}"
+        return KeyPathError(f"; {advice}", lacks_entry=True)
+    return KeyPathError(f"; {advice}", has_suggestion=has_suggestion)
 
 
 def _is_number(key: str) -> bool:
@@ -347,6 +369,12 @@ def _is_number(key: str) -> bool:
 
 def hint(name: str, choices: list[str]) -> str:
     """Return a suggestion for an unknown name: the closest match, or else all choices."""
+    close = closest_name(name, choices)
+    return f"choose from {', '.join(choices)}" if close is None else f"did you mean {close!r}?"
+
+
+def closest_name(name: str, choices: list[str]) -> str | None:
+    """Return the choice that an unknown name resembles, if any."""
     close = difflib.get_close_matches(name, choices, n=1)
     close = close or difflib.get_close_matches(name.lower(), choices, n=1)
-    return f"did you mean {close[0]!r}?" if close else f"choose from {', '.join(choices)}"
+    return close[0] if close else None

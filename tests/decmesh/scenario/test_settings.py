@@ -89,7 +89,7 @@ def test_link_settings_accumulate_without_a_link_table() -> None:
 )
 def test_an_unknown_key_gives_one_line_with_a_suggestion(setting: str, suggestion: str) -> None:
     key = setting.partition("=")[0]
-    assert list(apply_setting(body(), setting)) == [
+    assert [*map(str, apply_setting(body(), setting))] == [
         f"--set {setting}: unknown key {key!r}{suggestion}"
     ]
 

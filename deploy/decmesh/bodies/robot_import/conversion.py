@@ -38,11 +38,12 @@ from decmesh.bodies.robot_import.two_legs.joints import (
     with_default_rotors,
 )
 from decmesh.bodies.robot_import.two_legs.reference_pose import posed
+from decmesh.prediction.loop.parts import Parts
 from decmesh.scenario.load import resolved
 from decmesh.scenario.messages.body_notes import body_notes
+from decmesh.scenario.problems import problems_of, without_fix
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.two_legs.holders import default_rotor_kg_m2
-from decmesh.stability.parts import Parts
 from protocol.robot.scenario import Scenario, ScenarioError
 
 BOTH_LEGS_ALIKE = (
@@ -133,7 +134,7 @@ def _resolved(text: str) -> Scenario:
     try:
         return resolved(WrittenScenario(Path("robot"), tomllib.loads(text), []))
     except ScenarioError as error:
-        problem = str(error).splitlines()[0].removeprefix("robot: ").partition(";")[0]
+        problem = without_fix(problems_of(error)[0].within("robot"))
         raise RobotError(f"{problem}; check the value in the file, or {TO_PLANAR}") from error
 
 

@@ -1,6 +1,6 @@
 """Notes and warnings of an import, collected by kind."""
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 
 from protocol.counts import first_names
 
@@ -21,10 +21,10 @@ class DiagnosticGroups:
     def __contains__(self, statement: str) -> bool:
         return bool(self._names.get(statement))
 
-    def lines(self) -> tuple[str, ...]:
-        """Return one line for each statement that has names."""
+    def lines(self, only: Container[str] | None = None) -> tuple[str, ...]:
+        """Return one line for each statement that has names, or `only` for some statements."""
         return tuple(
             f"{statement}: {first_names(list(names), NAMES_MAX)}"
             for statement, names in self._names.items()
-            if names
+            if names and (only is None or statement in only)
         )

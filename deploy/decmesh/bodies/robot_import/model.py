@@ -114,6 +114,8 @@ class RobotModel(NamedTuple):
     """The keyframe to stand in. For the upper body of a biped, it replaces the zero pose."""
     motors: tuple[JointMotors, ...] = ()
     """The actuators of each joint, in the zero pose until `with_motors_at` replaces them."""
+    motor_notes: tuple[str, ...] = ()
+    """The `notes` that `with_motors_at` replaces, too."""
     compiled: CompiledRobot | None = None
     has_couplings: bool = False
     """Whether the file makes a joint follow another one."""
@@ -166,6 +168,7 @@ def read(
         geometry=geometry_of(robot, frame, feet),
         keyframe=keyframe,
         motors=tuple(motors),
+        motor_notes=notes.lines(only=(DISABLED, IDLE)),
         compiled=robot,
         has_couplings=COUPLED in notes,
     )
@@ -183,7 +186,8 @@ def with_motors_at(model: RobotModel, turns_rad: Mapping[int, float]) -> RobotMo
             joint._replace(torque_limit_nm=each.limit_nm)
             for joint, each in zip(model.joints, motors, strict=True)
         ),
-        notes=(*(n for n in model.notes if not n.startswith((DISABLED, IDLE))), *notes.lines()),
+        notes=(*(n for n in model.notes if n not in model.motor_notes), *notes.lines()),
+        motor_notes=notes.lines(only=(DISABLED, IDLE)),
         motors=tuple(motors),
     )
 

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from difflib import SequenceMatcher
 
 from decmesh.scenario.key_completion import USUAL_JOINTS, setting_keys
+from decmesh.scenario.settings import KeyPathError
 from protocol.arithmetic.functions import ordered_sum
 
 SUGGESTIONS_MAX = 3
@@ -33,12 +34,16 @@ def did_you_mean(names: Sequence[str]) -> str:
     return f"did you mean {' or '.join(map(repr, names))}?"
 
 
-def unknown_key(key: str, advice: str, joints: Sequence[str]) -> str:
-    """Return the error for a key whose path does not exist. A similar key replaces `advice`."""
-    lacks_entry = re.match(r"(event|socket)\.[^.]+\.", key) and "the scenario has no" in advice
-    if "did you mean" not in advice and not lacks_entry and (similar := similar_keys(key, joints)):
-        advice = f"; {did_you_mean(similar)}"
-    return f"unknown key {key!r}{advice}"
+def unknown_key(key: str, error: KeyPathError, joints: Sequence[str]) -> str:
+    """Return the message for a key whose path does not exist."""
+    similar = keys_to_suggest(key, error, joints)
+    return f"unknown key {key!r}" + (f"; {did_you_mean(similar)}" if similar else str(error))
+
+
+def keys_to_suggest(key: str, error: KeyPathError, joints: Sequence[str]) -> list[str]:
+    """Return the similar keys that replace an error's advice; none if that is more specific."""
+    lacks_entry = error.lacks_entry and re.match(r"(event|socket)\.[^.]+\.", key)
+    return [] if error.has_suggestion or lacks_entry else similar_keys(key, joints)
 
 
 def similar_names(name: str, choices: Sequence[str]) -> list[str]:

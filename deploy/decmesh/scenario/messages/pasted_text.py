@@ -7,7 +7,12 @@ changing any valid file. The content of a string is never changed; an error name
 import re
 import tomllib
 import unicodedata
+from collections.abc import Iterable
 from typing import Any
+
+from msgspec.structs import replace
+
+from decmesh.scenario.problems import Problem, Problems
 
 _SPACES = "\u00a0\u1680\u202f\u205f\u3000" + "".join(map(chr, range(0x2000, 0x200B)))
 INVISIBLE = "\u200b\u200c\u200d\u200e\u200f\u202a\u202c\u2060\u2066\u2068\u2069\ufe0f\ufeff"
@@ -104,7 +109,9 @@ def _suspect(text: str, number: int) -> str:
     return _describe(control) if control else ""
 
 
-def with_character_hints(message: str, text: str = "", *, ignored: str = "") -> str:
+def with_character_hints(
+    problems: Iterable[Problem], text: str = "", *, ignored: str = ""
+) -> Problems:
     """Name the look-alike in each line of an error message that quotes one.
 
     `text` is the source file, for line numbers. `ignored` is its path, which is not at fault.
@@ -114,12 +121,13 @@ def with_character_hints(message: str, text: str = "", *, ignored: str = "") -> 
         for token in _TOKEN.finditer("" if text.isascii() else text)
         if token.lastgroup in ("string", "double", "single") and not token[0].isascii()
     ]
-    lines = []
-    for line in message.split("\n"):
+    hinted = []
+    for problem in Problems.of(problems).records:
+        line = str(problem)
         quoted = "" if "U+" in line else line.replace(ignored, "")
         look_alike = next((char for char in (*_FIXES, _SOFT_HYPHEN) if _quotes(quoted, char)), None)
         if look_alike is None:
-            lines.append(line)
+            hinted.append(problem)
             continue
         sources = (
             token for token in strings if look_alike in token[0] and _quotes(quoted, token[0][1:-1])
@@ -127,8 +135,9 @@ def with_character_hints(message: str, text: str = "", *, ignored: str = "") -> 
         source = next(sources, None)
         number = source and text.count("\n", 0, source.start()) + 1
         location = f"line {number}" if number else "the text"
-        lines.append(f"{line}; {location} contains {_describe(look_alike)}")
-    return "\n".join(lines)
+        remark = f"{problem.remark}; {location} contains {_describe(look_alike)}"
+        hinted.append(replace(problem, remark=remark))
+    return Problems.of(hinted)
 
 
 def _quotes(message: str, text: str) -> bool:

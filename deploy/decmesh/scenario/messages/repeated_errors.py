@@ -3,29 +3,34 @@
 import re
 from collections.abc import Iterable, Sequence
 
-_BOARD_ERROR = re.compile(r"board\.([^.: ]+)((?:\.[^.: ]+)*): (.*)")
+from msgspec.structs import replace
+
+from decmesh.scenario.problems import Problem
+
 _NUMBER = re.compile(r"-?\d+(?:\.\d+)?(?:e[-+]?\d+)?")
 SEPARATE_MAX = 3
 """Up to this many boards get a line each."""
 
 
-def without_repeats(errors: Iterable[str], joints: Sequence[str]) -> list[str]:
+def without_repeats(problems: Iterable[Problem], joints: Sequence[str]) -> list[Problem]:
     """Keep the first of the errors that differ only in board and numbers, and name the others."""
-    lines = dict(enumerate(errors))
-    groups: dict[tuple[str, str], dict[int, str]] = {}
-    for place, line in lines.items():
-        if found := _BOARD_ERROR.fullmatch(line):
-            name, key, reason = found.groups()
-            joint = joints[int(name)] if name.isdecimal() and int(name) < len(joints) else name
-            pattern = _NUMBER.sub("", re.sub(rf"\b{re.escape(joint)}\b", "", reason))
-            groups.setdefault((key, pattern), {})[place] = joint if joint.isidentifier() else name
+    kept = dict(enumerate(problems))
+    groups: dict[tuple[str, ...], dict[int, str]] = {}
+    for place, problem in kept.items():
+        match problem.path:
+            case ["board", name, *keys] if "\n" not in problem.reason:
+                joint = joints[int(name)] if name.isdecimal() and int(name) < len(joints) else name
+                pattern = _NUMBER.sub("", re.sub(rf"\b{re.escape(joint)}\b", "", problem.reason))
+                group = groups.setdefault((*keys, pattern), {})
+                group[place] = joint if joint.isidentifier() else name
     for group in groups.values():
         if len(group) > SEPARATE_MAX:
             first, *others = group
-            lines[first] += (
+            remark = (
                 f" (likewise on {len(others)} more boards, from {group[others[0]]:.40} to"
                 f" {group[others[-1]]:.40})"
             )
+            kept[first] = replace(kept[first], remark=remark)
             for place in others:
-                del lines[place]
-    return list(lines.values())
+                del kept[place]
+    return list(kept.values())

@@ -7,15 +7,17 @@ from math import isfinite
 from typing import Any, Literal, get_args, get_origin
 
 from pydantic import BaseModel, ValidationError
+from pydantic.fields import FieldInfo
 from pydantic_core import ErrorDetails
 
 from decmesh.scenario.addresses import HOST_PATTERN, HOST_TEMPLATE_PATTERN
 from decmesh.scenario.key_completion import tables_in
 from decmesh.scenario.messages.key_suggestions import did_you_mean, similar_keys, similar_names
+from decmesh.scenario.problems import Problem, UnknownKey
 from decmesh.scenario.schema.event_tables import LINK_OR_BOARD_PATTERN, LINK_PATTERN
 from decmesh.scenario.schema.serial_table import PORT_PATTERN
 from decmesh.scenario.schema.tables import NAME_PATTERN, ScenarioTable
-from decmesh.scenario.settings import NUMBER, hint
+from decmesh.scenario.settings import NUMBER, closest_name, hint
 from decmesh.scenario.specification import misplaced_key
 from protocol.robot.bound_errors import BOUNDS, bound_problem
 
@@ -49,6 +51,11 @@ Tables = list[type[BaseModel]]
 
 def error_lines(error: ValidationError, root: Any) -> Iterator[str]:
     """Yield the errors of `root`, a table or a union of tables, each as `path: reason`."""
+    return map(str, validation_problems(error, root))
+
+
+def validation_problems(error: ValidationError, root: Any, prefix: str = "") -> Iterator[Problem]:
+    """Yield the errors of `root` as records. `prefix` starts each key, e.g. `body.`."""
     tables = tables_in(root)
     by_path: dict[str, list[ErrorDetails]] = {}
     for issue in error.errors():
@@ -58,22 +65,25 @@ def error_lines(error: ValidationError, root: Any) -> Iterator[str]:
         by_path.setdefault(".".join(map(str, keys)), []).append(issue)
     for path, issues in by_path.items():  # A union of plain types has an issue for each member.
         specific = [issue for issue in issues if issue["type"] not in EXPECTED]
+        if specific and specific[0]["type"] == "extra_forbidden":
+            yield _extra_key(prefix + path, specific[0], tables)
+            continue
         if specific:
             reason = _reason(specific[0], tables)
         elif any(other.startswith(f"{path}.") for other in by_path):
             continue
         else:
             reason = _wrong_type(issues, tables, path)
-        yield f"{path}: {reason}" if path else reason
+        yield Problem.of(prefix + (f"{path}: {reason}" if path else reason))
 
 
 def _reason(issue: ErrorDetails, root: Tables) -> str:
-    """Return the value, the problem and the fix of any error but a wrong type."""
+    """Return the value, the problem and the fix of an error other than a wrong type or key."""
     kind, value, context = issue["type"], issue["input"], issue.get("ctx", {})
     if kind in ("value_error", "assertion_error"):
         return str(context["error"])
-    if kind in ("extra_forbidden", "missing"):
-        return _key_reason(issue, root)
+    if kind == "missing":
+        return _missing_key(issue, root)
     if kind.startswith("union_tag") or kind == "literal_error":
         return _wrong_choice(issue, root)
     if kind == "string_pattern_mismatch":
@@ -94,28 +104,34 @@ def _out_of_range(value: object, context: dict[str, Any]) -> str:
     return f"{_shown(value)} is not valid here; use plain text, numbers, lists and tables"
 
 
-def _key_reason(issue: ErrorDetails, root: Tables) -> str:
-    """Explain an unknown or a missing key."""
+def _missing_key(issue: ErrorDetails, root: Tables) -> str:
+    """Explain a missing key."""
     *parents, key = issue["loc"]
-    tables = _follow(root, parents)[1]
-    fields = {name: field for table in tables for name, field in table.model_fields.items()}
-    if issue["type"] == "missing":
-        field = fields.get(str(key))
-        if field is not None and get_origin(field.annotation) is Literal:
-            return f"missing; add it with one of {', '.join(map(str, get_args(field.annotation)))}"
-        inner = _keys_at(root, issue["loc"])
-        return "missing; add this " + (
-            f"table, whose keys are {', '.join(inner)}" if inner else "key"
-        )
+    field = _fields_at(root, parents).get(str(key))
+    if field is not None and get_origin(field.annotation) is Literal:
+        return f"missing; add it with one of {', '.join(map(str, get_args(field.annotation)))}"
+    inner = _fields_at(root, issue["loc"])
+    return "missing; add this " + (f"table, whose keys are {', '.join(inner)}" if inner else "key")
+
+
+def _extra_key(path: str, issue: ErrorDetails, root: Tables) -> Problem:
+    """Explain a key that its table does not accept."""
+    *parents, last = issue["loc"]
+    key, fields = str(last), _fields_at(root, parents)
     for name, field in fields.items():
         if key in getattr(field.validation_alias, "choices", ()):
-            return f"is another name for {name}, which is also set; remove one of them"
-    if root == [ScenarioTable] and (advice := misplaced_key(str(key), issue["input"])):
-        return f"unknown key; {advice}"
-    similar = similar_names(str(key), list(fields))
+            reason = f"is another name for {name}, which is also set; remove one of them"
+            return Problem(path, reason)
+    if root == [ScenarioTable] and (advice := misplaced_key(key, issue["input"])):
+        return UnknownKey(path, f"unknown key; {advice}")
+    names = list(fields)
+    similar = similar_names(key, names)
     if not similar and root == [ScenarioTable] and not parents:
-        similar = similar_keys(str(key))
-    return f"unknown key; {did_you_mean(similar) if similar else hint(str(key), list(fields))}"
+        similar = similar_keys(key)
+    if similar:
+        return UnknownKey(path, f"unknown key; {did_you_mean(similar)}")
+    choices = tuple(names) if closest_name(key, names) is None else ()
+    return UnknownKey(path, f"unknown key; {hint(key, names)}", choices=choices)
 
 
 def _wrong_choice(issue: ErrorDetails, root: Tables) -> str:
@@ -148,7 +164,7 @@ def _wrong_type(issues: list[ErrorDetails], root: Tables, path: str) -> str:
         return f"expected one table; write [{_heading(path)}] with single brackets"
     expected = " or ".join(dict.fromkeys(EXPECTED[issue["type"]][0] for issue in issues))
     fix = f"write e.g. {EXPECTED[kind][1]}"
-    if kind == "model_type" and (keys := _keys_at(root, location)):
+    if kind == "model_type" and (keys := _fields_at(root, location)):
         fix = f"set one of its keys: {', '.join(keys)}"
     elif kind == "float_type" and isinstance(value, int) and not isinstance(value, bool):
         return f"{_shown(value)} is too large; use a smaller number"
@@ -183,10 +199,10 @@ def _heading(path: str) -> str:
     return re.sub(r"\.\d+", "", path)
 
 
-def _keys_at(root: Tables, location: Sequence[str | int]) -> list[str]:
-    """Return the keys of the table at a pydantic location, such as `event.0.cut`."""
+def _fields_at(root: Tables, location: Sequence[str | int]) -> dict[str, FieldInfo]:
+    """Return the fields of the table at a pydantic location, such as `event.0.cut`."""
     _, tables = _follow(root, location)
-    return list(dict.fromkeys(key for table in tables for key in table.model_fields))
+    return {key: field for table in tables for key, field in table.model_fields.items()}
 
 
 def _follow(

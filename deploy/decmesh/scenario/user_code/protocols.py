@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from decmesh.scenario.problems import Problem, problems_of
 from decmesh.scenario.schema.params import checked_params
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.user_code import controllers
@@ -46,11 +47,11 @@ def rule_factory(
     try:
         tree, modules = without_class_folders(tree, folders)
     except ResolutionError as error:
-        raise ScenarioError(str(error).partition(": ")[2]) from error
+        raise ScenarioError(problems_of(error)[0].reason) from error
     name = tree["election"]["protocol"]
     custom = controllers.find(tree, folders, lambda _source: True, modules)
     if custom.errors:
-        raise ScenarioError("\n".join(line.partition(": ")[2] for line in custom.errors))
+        raise ScenarioError("\n".join(Problem.of(line).reason for line in custom.errors))
     source = custom.sources.get(name)
     if isinstance(source, ProgramSource):
         source = program_source(str(params[COMMAND]), program_folder(params, folders))

@@ -13,6 +13,7 @@ from decmesh.bodies.robot_import.two_legs.joints import Legs, select_legs
 from decmesh.bodies.robot_import.two_legs.reference_pose import placed_bodies, posed
 from decmesh.bodies.robot_import.visuals import visual_shapes
 from decmesh.bodies.shapes import TRUNK, Shape
+from decmesh.scenario.problems import without_fix
 from protocol.robot.biped import SIDES, Biped
 
 SAME_SHARE, SIMILAR_SHARE = 0.002, 0.04
@@ -57,7 +58,7 @@ def _matching_model(text: str, folder: Path, body: Biped) -> tuple[RobotModel, L
     try:
         legs = select_legs(model, None)
     except RobotError as error:
-        raise RobotError(f"{str(error).partition(';')[0]}; {OTHER_ROBOT}") from error
+        raise RobotError(f"{without_fix(error)}; {OTHER_ROBOT}") from error
     fits = [(_mismatch(model, legs, body), model, legs)]
     for forward in FORWARD_AXES if fits[0][0][0] > SAME_SHARE else ():
         with suppress(RobotError):

@@ -28,6 +28,7 @@ from decmesh.metrics.judging.allow_lists import OF_LONG_SOLE
 from decmesh.metrics.judging.judgement import Status
 from decmesh.scenario.formats import CURRENT_FORMAT
 from decmesh.scenario.prepare import prepare
+from decmesh.scenario.problems import problems_of
 from decmesh.scenario.uses import TEST
 from decmesh.scenario.writing import toml
 from decmesh.studies.consensus.case import ConsensusCase
@@ -264,7 +265,7 @@ def _problem(
             scenario = prepare(str(path), [], TEST).scenario
             run = evaluate(scenario, Policy(), measure=partial(_election, epoch))
         except ScenarioError as error:
-            return "it is invalid: " + str(error).splitlines()[0].replace(f"{path}: ", "")
+            return f"it is invalid: {problems_of(error)[0].within(path)}"
     if run.error or run.numbers.get("crashed"):
         return "the rule fails on the robot"
     is_violated = run.requirements[REQUIREMENTS[outcome]].status is Status.FAIL
