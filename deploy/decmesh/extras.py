@@ -35,6 +35,9 @@ def require_zstd() -> None:
     if find_spec("_zstd") is None:
         raise FailedError(
             ExitCode.UNFIT,
-            f"{sys.executable} lacks the module compression.zstd, which recordings need; use the"
-            " Python of 'uv python install 3.15', or rebuild this one with libzstd's headers",
+            f"{sys.executable} lacks the module compression.zstd, which recordings need",
+            fix=(
+                "use the Python of 'uv python install 3.15', or rebuild this one with libzstd's"
+                " headers"
+            ),
         )

@@ -14,9 +14,10 @@ class FailedError(Exception):
     `str(error)` is a one-line message; `error.code` is the exit code of the command line.
     """
 
-    def __init__(self, code: int, line: str) -> None:
-        super().__init__(line)
-        self.code = code
+    def __init__(self, code: int, line: str, *, fix: str = "") -> None:
+        """`fix` ends the message. Pass it separately if a reader, such as `doctor`, needs it."""
+        super().__init__(f"{line}; {fix}" if fix else line)
+        self.code, self.problem, self.fix = code, line, fix
 
     def __reduce__(self) -> tuple[Any, ...]:
         """Let a worker send the error, whatever arguments a subclass takes."""

@@ -31,16 +31,22 @@ def shadowed_packages(names: tuple[str, ...] = NAMES) -> dict[str, str]:
 
 def shadowing_error(name: str, location: str) -> str:
     """Describe a package that is missing, or is shadowed by the module at `location`."""
+    return "; ".join(shadowing_problem(name, location))
+
+
+def shadowing_problem(name: str, location: str) -> tuple[str, str]:
+    """Return the problem and the fix of `shadowing_error`."""
     if not location:
-        return f"decmesh's package {name} is missing; reinstall decmesh"
+        return f"decmesh's package {name} is missing", "reinstall decmesh"
     path = Path(location)
     if path.stem != "__init__" and not path.is_dir():
-        return f"the file {location} hides decmesh's package {name}; rename it"
+        return f"the file {location} hides decmesh's package {name}", "rename it"
     folder = path if path.is_dir() else path.parent
-    return (
-        f"{folder} hides decmesh's package {name}; rename that folder, run from"
-        " another directory, or install decmesh in its own virtual environment"
+    fix = (
+        "rename that folder, run from another directory, or install decmesh in its own virtual"
+        " environment"
     )
+    return f"{folder} hides decmesh's package {name}", fix
 
 
 def exit_if_shadowed() -> None:

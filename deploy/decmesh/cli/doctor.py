@@ -105,5 +105,4 @@ def _network_checks() -> Iterator[Check]:
     except rigs.NoPortsError as error:
         yield Check("ports", "wrong", str(error), "stop the programs that use these ports")
     except FailedError as error:
-        problem, _, fix = str(error).partition("; ")
-        yield Check("rig folder", "wrong", problem, fix)
+        yield Check("rig folder", "wrong", error.problem, error.fix)

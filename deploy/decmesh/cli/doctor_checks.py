@@ -70,8 +70,7 @@ def python() -> Check:
     try:
         require_zstd()
     except FailedError as error:
-        problem, _, fix = str(error).rpartition("; ")
-        return Check("Python", "wrong", problem, fix)
+        return Check("Python", "wrong", error.problem, error.fix)
     return Check("Python", "ok", platform.python_version())
 
 
@@ -90,7 +89,7 @@ def package(name: str, required: str, version_of: Callable[[str], str] = version
 def shadowing() -> Check:
     """Check that no other module shadows one of decmesh's packages."""
     for name, location in packages.shadowed_packages().items():
-        problem, _, fix = packages.shadowing_error(name, location).partition("; ")
+        problem, fix = packages.shadowing_problem(name, location)
         return Check("own packages", "wrong", problem, fix)
     return Check("own packages", "ok", ", ".join(packages.NAMES))
 

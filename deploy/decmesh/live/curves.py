@@ -63,7 +63,7 @@ def curves(
         plots.append(Curves("Frame loss", "%", ["worst link", "mean of all links"]))
     else:
         link_names = [f"{sender} → {receiver}" for sender, receiver in links]
-        plots.append(Curves("Frame loss", "%", link_names))
+        plots.append(Curves("Frame loss", "%", link_names, is_link_loss=True))
     if len(bus_lines) > 1:
         names = [bus_lines[index] for index in plotted_indices(len(bus_lines))]
         plots.append(Curves("Bus load", "%", [*map(_short_sides, names)] if two_legs else names))

@@ -47,8 +47,13 @@ SIDE_STYLES: tuple[dict[str, Any], ...] = (
     {"color": SEGMENT_COLOURS[0], "linestyle": "-"},
     {"color": SEGMENT_COLOURS[1], "linestyle": (0, (4, 1.5))},
 )
-FOOT_CURVES = {"Load (N)": 10.0, "Tilt (°)": 0.5, "Roll (°)": 0.5, "Shift (mm)": 1.0}
-"""Each with the least extent of its axis, so that a foot at rest is a flat line."""
+FOOT_CURVES = {
+    "Load (N)": (-1.0, 10.0),
+    "Tilt (°)": (-0.5, 0.5),
+    "Roll (°)": (-0.5, 0.5),
+    "Shift (mm)": (-0.1, 1.0),
+}
+"""Each with the least range of its axis, so that a foot at rest is a flat line."""
 SOLE = "#ebebe7"
 
 
@@ -204,10 +209,10 @@ def feet_figure(run: Trajectory) -> Figure:
         for line, axes in enumerate(panels):
             axes.plot(times_s[:, line], values[:, line], label=f"{side} foot", **SIDE_STYLES[leg])
         _draw_sole(figure.add_subplot(grid[:, 1 + leg]), run, leg)
-    for axes, (label, extent) in zip(panels, FOOT_CURVES.items(), strict=True):
+    for axes, (label, (bottom, top)) in zip(panels, FOOT_CURVES.items(), strict=True):
         low, high = axes.get_ylim()
         axes.set(xlim=time_limits_s(run), ylabel=label)
-        axes.set_ylim(min(low, -extent if "°" in label else -0.1 * extent), max(high, extent))
+        axes.set_ylim(min(low, bottom), max(high, top))
         axes.yaxis.set_major_locator(MaxNLocator(3))
         axes.tick_params(labelbottom=axes is panels[-1])
     panels[-1].set_xlabel("Time (s)")

@@ -6,7 +6,7 @@ import { PENDING } from "./exact_ticks.js";
 const SUMMARIES = ["worst link", "mean of all links"];
 
 /** Return whether the server sends a plot with one line for each of several links. It summarises very many links itself. */
-export const isLossByLink = ({ title, names }) => title === "Frame loss" && names.length > SUMMARIES.length;
+export const isLossByLink = ({ is_link_loss: isLinkLoss, names }) => isLinkLoss && names.length > SUMMARIES.length;
 
 export class LossChart extends LineChart {
   constructor(parent, curves, column) {
