@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.metrics import analysis
+from decmesh.metrics.judging import repeater
 from decmesh.metrics.judging.verdict_text import ONLY_THE_RUN
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_in_empty_folder")]
@@ -52,13 +52,13 @@ NAMED = SHORT | {"board.hip.controller": "later_law:Law"}
 @pytest.fixture
 def follow_ups(monkeypatch):
     """One entry for each simulated follow-up."""
-    calls, simulate = [], analysis.simulate_follow_up
+    calls, simulate = [], repeater.simulate_follow_up
 
     def counted(*arguments, **options):
         calls.append(None)
         return simulate(*arguments, **options)
 
-    monkeypatch.setattr(analysis, "simulate_follow_up", counted)
+    monkeypatch.setattr(repeater, "simulate_follow_up", counted)
     return calls
 
 

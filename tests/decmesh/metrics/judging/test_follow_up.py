@@ -8,10 +8,11 @@ import pytest
 
 import decmesh
 from decmesh.isolation.forks import call_isolated
-from decmesh.metrics import analysis as analysis_module
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging import repeater
 from decmesh.metrics.judging.durations import failure_end
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.repeater import Repeater
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.reading import read_recording
 from decmesh.recording.trajectory import simulated
@@ -92,7 +93,7 @@ def test_a_script_s_fault_is_followed_and_stored(what, keys, status, tmp_path, m
     robot.step(3000)
     result = robot.result()
     result.save(tmp_path / "run")
-    monkeypatch.delattr(analysis_module, "simulate_follow_up")
+    monkeypatch.delattr(repeater, "simulate_follow_up")
     opened = followed(read_recording(tmp_path / "run"))
     assert opened.status == result.status == status
     assert opened.follow_up.fell or opened.follow_up.simulated_s >= 20
@@ -147,7 +148,9 @@ def test_a_follow_up_that_falls_within_the_run_decides_nothing():
     run = simulated(scenario(f"{UNPLUG}, duration_s=0.02"))
     fallen = simulated(scenario("at_s=0.1, do='unplug', joint='ankle'"))
     assert fallen.end_tick < run.end_tick
-    assert followed(run, continued=lambda _ticks: fallen).status == "inconclusive"
+    assert (
+        followed(run, repeater=Repeater(continued=lambda _ticks: fallen)).status == "inconclusive"
+    )
 
 
 def test_the_duration_for_a_later_collapse_contains_it():

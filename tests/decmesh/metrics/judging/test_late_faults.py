@@ -9,6 +9,7 @@ from msgspec.structs import replace
 import decmesh
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.repeater import Repeater
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from tests.decmesh.metrics.judging import moving_laws
@@ -97,7 +98,9 @@ def test_a_host_without_the_code_gets_a_remedy_that_works(at_s, end, policy, tmp
         scenario = load("paper", [f"run.duration_s={duration_s}", law, loss])
         elsewhere = dict.fromkeys(scenario.rig.sources, str(tmp_path / "absent.py"))
         launched = replace(scenario, rig=replace(scenario.rig, sources=elsewhere))
-        return RunAnalysis(simulated(scenario), follow_up=policy, launched=launched)
+        return RunAnalysis(
+            simulated(scenario), follow_up=policy, repeater=Repeater(launched=launched)
+        )
 
     analysis = judged_without_code(1)
     (reason,) = analysis.judgement.counted(analysis.gate)

@@ -7,8 +7,8 @@ from random import Random
 import pytest
 
 import decmesh
-from decmesh.metrics import analysis as analysis_module
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging import repeater
 from decmesh.metrics.judging.verdict_text import verdict_text
 from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
@@ -151,7 +151,7 @@ def test_python_and_a_reopened_recording_give_the_count_of_the_links_alone(follo
     result = decmesh.run("paper", set={"run.duration_s": 4} | WORSE, follow_up=follow_up)
     assert line(result._analysis).startswith(f"FAIL: {FINDING}")
     result.save("saved")
-    monkeypatch.delattr(analysis_module, "failures_without_events")
+    monkeypatch.delattr(repeater, "failures_without_events")
     assert line(decmesh.load("saved")._analysis) == line(result._analysis)
 
 
