@@ -1,11 +1,15 @@
 """Stored follow-ups and link faults are read in the current form."""
 
+import json
 from pathlib import Path
 
 import pytest
+from msgspec import UNSET
 
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.fault_log import listed_faults
-from decmesh.metrics.judging.follow_up import StoredJudging, stored_judging
+from decmesh.metrics.judging.follow_up import ObstacleKind, StoredJudging, stored_judging
+from decmesh.metrics.judging.late_faults import FILE_LIMIT
 from decmesh.recording.as_scenario import same_motion, saved_scenario
 from decmesh.recording.reading import read_recording
 from decmesh.recording.recorded_events import recorded_tables
@@ -33,7 +37,55 @@ def test_final_stretches_become_open_measures():
     assert stored_judging(facts).follow_up.open_measures == ("left_overlap_ms", "overlap_ms")
 
 
-@pytest.mark.parametrize("follow_up", [1, {"withdrawn": 1}, {"leaderless": [1, [0, 0, [], 0]]}])
+@pytest.mark.parametrize(
+    ("obstacle", "kind"),
+    [
+        (
+            (
+                "the command was stopped before its verdict; repeat the run or, with built-in"
+                " boards, use decmesh recover"
+            ),
+            ObstacleKind.INTERRUPTED,
+        ),
+        ("an in-process run did not repeat the motion", ObstacleKind.UNREPEATED),
+        (
+            "custom code cannot write log.csv: No space left on device; free some disk space",
+            ObstacleKind.FULL_DISK,
+        ),
+        ("an in-process run did not repeat the motion; this was seen only in a repeat", UNSET),
+        ("cannot write a file: No space left on device; free some disk space", UNSET),
+        (None, UNSET),
+    ],
+)
+def test_the_sentence_of_an_obstacle_gives_its_kind(obstacle, kind):
+    facts = {"judging": {"follow_up": {"simulated_s": 0.0, "obstacle": obstacle}}}
+    assert stored_judging(facts).follow_up.obstacle_kind is kind
+
+
+def test_the_note_on_a_run_of_its_own_becomes_a_key():
+    note = (
+        "the follow-up did not repeat the motion, so it was judged as a run of its own; seed the"
+        " randomness of custom code to follow this very run"
+    )
+    for notes, expected in ((["other", note], True), (["other"], UNSET)):
+        facts = {"judging": {"follow_up": {"simulated_s": 20.0, "notes": notes}}}
+        assert stored_judging(facts).follow_up.is_own_run is expected
+
+
+def test_a_stored_obstacle_keeps_its_advice():
+    """Only an obstacle of this kind adds the advice on files to the warning."""
+    folder = STORED / "1de145b/unrepeated"
+    analysis = RunAnalysis(read_recording(folder))
+    stored = json.loads((folder / "summary.json").read_bytes())
+    assert analysis.follow_up.obstacle_kind is ObstacleKind.UNREPEATED
+    assert FILE_LIMIT in stored["reasons"][0]["advice"]
+    assert analysis.summary["reasons"] == stored["reasons"]
+
+
+@pytest.mark.parametrize(
+    "follow_up",
+    [1, {"obstacle": 1, "notes": 1}, {"withdrawn": 1}, {"leaderless": [1, [0, 0, [], 0]]}],
+)
 def test_a_damaged_follow_up_is_ignored(follow_up):
     assert stored_judging({"judging": {"follow_up": follow_up}}) == StoredJudging()
 

@@ -16,7 +16,7 @@ succeeds, and healthy code has calls that fail. It only knows whether it `has_in
 
 from collections.abc import Collection
 
-from decmesh.metrics.judging.follow_up import UNREPEATED, FollowUp
+from decmesh.metrics.judging.follow_up import FollowUp, ObstacleKind
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, VerdictKind
 from decmesh.metrics.judging.repeatability import Reproduction
 from decmesh.metrics.judging.verdicts import verdicts
@@ -41,7 +41,7 @@ def unless_failed_repeat(
 ) -> FollowUp:
     """Apply rule 1. Call it within the repeat."""
     problems, obstacle = [*found.problems, *(found.without_faults or ())], found.obstacle
-    if obstacle == UNREPEATED and reproduction.repeat is not None:
+    if found.obstacle_kind is ObstacleKind.UNREPEATED and reproduction.repeat is not None:
         problems, obstacle = verdicts(RunMetrics(reproduction.repeat)), None
         problems = [each for each in problems if CATEGORIES[each.kind] is Category.FATAL]
     crash = next((e.message for e in problems if e.kind == VerdictKind.CONTROLLER_FAULT), None)

@@ -1,7 +1,6 @@
 """A full disk under a file of custom code. Its board fails, but the robot is not to blame."""
 
-from decmesh.isolation.machine_errors import CANNOT_WRITE
-from decmesh.metrics.judging.follow_up import FollowUp
+from decmesh.metrics.judging.follow_up import FollowUp, ObstacleKind
 from decmesh.recording.trajectory import Trajectory
 from module_agent.custom.full_disk import FAULT_PREFIX
 
@@ -14,5 +13,6 @@ def full_disk_line(run: Trajectory, follow_up: FollowUp | None = None) -> str | 
                 f"the disk was full when the custom code of {joint} wrote a file at"
                 f" {tick * run.tick_s:.3f} s; free some disk space"
             )
-    obstacle = follow_up.obstacle if follow_up else None
-    return obstacle if obstacle and obstacle.startswith(CANNOT_WRITE) else None
+    if follow_up is not None and follow_up.obstacle_kind is ObstacleKind.FULL_DISK:
+        return follow_up.obstacle
+    return None

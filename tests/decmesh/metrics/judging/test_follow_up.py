@@ -11,7 +11,7 @@ from decmesh.isolation.forks import call_isolated
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import repeater
 from decmesh.metrics.judging.durations import failure_end
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up import FollowUpPolicy, ObstacleKind
 from decmesh.metrics.judging.repeater import Repeater
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.reading import read_recording
@@ -76,6 +76,7 @@ def test_a_follow_up_with_another_motion_decides_nothing():
     run = simulated(scenario(f"{UNPLUG}, duration_s=0.02"))
     analysis = followed(replace(run, angles_rad=run.angles_rad + 0.005))
     assert "did not repeat" in analysis.follow_up.obstacle
+    assert analysis.follow_up.obstacle_kind is ObstacleKind.UNREPEATED
     assert analysis.status == "inconclusive"
 
 
