@@ -68,6 +68,8 @@ def test_a_run_and_a_study_show_the_violated_requirement():
     assert f"{IMPOSSIBLE} is violated" in saferepr(decmesh.run("paper", set=SHORT))
     table = decmesh.study("paper", {"run.seed": [1, 2]}, set=SHORT, workers=1)
     assert f"2 of 2 violate a requirement; first: {IMPOSSIBLE} is violated" in saferepr(table)
+    selected = table.select("requirements_met", "requirements")
+    assert f"first: {IMPOSSIBLE} is violated" in repr(selected)
 
 
 def test_a_stress_result_shows_each_kind_of_problem():
