@@ -8,7 +8,7 @@ from itertools import product
 
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.scenario.chain.design import duration_s
 from tests.module_agent.firmware.failsafe import chains

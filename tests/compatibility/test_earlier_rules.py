@@ -12,7 +12,7 @@ import pytest
 from decmesh import Scenario
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import durations
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.reading import read_recording
 from decmesh.recording.repeats import simulated_again

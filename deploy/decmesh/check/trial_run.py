@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import gates
-from decmesh.metrics.judging.follow_up import FollowUpPolicy, can_follow
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy, can_follow
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category
 from decmesh.prediction.loop.linear_plant import standing_posture_rad

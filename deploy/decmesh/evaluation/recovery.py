@@ -15,7 +15,7 @@ from decmesh.evaluation.stance import STANCE_TOLERANCES, stance_states
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.obstacles import INCIDENTAL
 from decmesh.metrics.judging import gates
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.recording.trajectory import Simulation, Trajectory

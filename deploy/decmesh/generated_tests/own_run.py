@@ -8,7 +8,7 @@ from functools import partial
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
 from decmesh.metrics.judging.custom_repeat import call_again, trial_timeout_s
-from decmesh.metrics.judging.follow_up import can_follow
+from decmesh.metrics.judging.follow_up_policy import can_follow
 from decmesh.metrics.judging.kinds import VerdictKind
 from protocol.robot.scenario import Scenario
 

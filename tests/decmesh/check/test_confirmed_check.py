@@ -13,7 +13,7 @@ import pytest
 import decmesh
 from decmesh.check import confirmed_check
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Status
 from decmesh.prediction.network.trial_events import omitted_events
 from decmesh.recording.trajectory import simulated

@@ -9,7 +9,7 @@ from msgspec import structs
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
 from decmesh.metrics.judging import durations, follow_up_run
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.recording.trajectory import Simulation
 from decmesh.scenario.load import load
 from decmesh.tabular import columns

@@ -17,7 +17,7 @@ from decmesh.acceptance.runs import OwnRun
 from decmesh.evaluation.policy import Reference
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import durations
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.judging.requirements import check_in_process, check_requirements
 from decmesh.metrics.measures.names import names_needing
 from decmesh.metrics.measures.record import Needs

@@ -7,7 +7,7 @@ import pytest
 from msgspec.structs import replace
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.judging.gates import DEFAULT, STRICT
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load

@@ -8,7 +8,7 @@ import pytest
 import decmesh
 from decmesh.check.text.redundancy_text import redundancy_warnings
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.network.redundancy import lost_redundancy
 from decmesh.prediction.loop.cuts import cut_loops, cut_stability

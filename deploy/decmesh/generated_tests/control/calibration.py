@@ -25,7 +25,7 @@ from decmesh.generated_tests.control.steps import Step, Theme, timeline, whole_t
 from decmesh.generated_tests.plan import GeneratedFile, Omission, Settings
 from decmesh.generated_tests.promises import TORQUE_STEP, promised
 from decmesh.metrics.judging.allow_lists import WITHOUT_FOLLOW_UP
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.schema.units import Table

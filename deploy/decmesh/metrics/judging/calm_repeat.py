@@ -10,7 +10,8 @@ from decmesh.metrics.judging.custom_repeat import (
     with_note_printed,
 )
 from decmesh.metrics.judging.durations import permanent_from
-from decmesh.metrics.judging.follow_up import UNREPEATED, can_follow
+from decmesh.metrics.judging.follow_up import UNREPEATED
+from decmesh.metrics.judging.follow_up_policy import can_follow
 from decmesh.metrics.judging.planned_events import planned_range
 from decmesh.metrics.judging.repeatability import Reproduction, repeats_motion
 from decmesh.metrics.measures.calm import HORIZON_S, calm_time_s

@@ -21,34 +21,19 @@ Free timers that are too far apart are unexcused under a built-in protocol too.
 
 from collections.abc import Iterator
 
-from msgspec.structs import replace
-
-from decmesh.metrics.injected.fault_free import without_faults
 from decmesh.metrics.injected.faults import FaultKind
-from decmesh.metrics.judging.durations import lasting_end, timed_end
+from decmesh.metrics.judging.durations import timed_end
 from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.lost_leader import lost_leader
 from decmesh.metrics.network.election_recovery import OpenSeries, Problem
-from decmesh.metrics.network.election_suspects import DELAYS, LOSSES
 from decmesh.metrics.network.timer_offsets import drift_text
 from decmesh.metrics.run_metrics import RunMetrics
-from decmesh.recording.continuation import continuation
-from decmesh.recording.repeats import simulated_again
-from decmesh.recording.trajectory import Trajectory
-from decmesh.scenario.lengthening import can_last
 from decmesh.scenario.messages.clock_notes import free_timer_remedy
-from decmesh.tabular.columns import Flags
-from module_agent.assembly import CustomParts
-from plant_server.session.record import COMPLETE
-from protocol.robot.events import PERFECT, LinkChange, LinkCommand, LinkRepair
-from protocol.robot.scenario import Scenario, ScenarioEvent
 
 KIND = VerdictKind.FAILED_ELECTIONS.value
 NO_SUCCESSOR = f"if the leader has no successor on purpose, allow {KIND}"
-UNIMPAIRED = LinkChange((), {name: getattr(PERFECT, name) for name in (*LOSSES, *DELAYS)})
-"""The command that ends loss and delay on all links, and heals no cut."""
 
 
 def open_series(metrics: RunMetrics) -> Iterator[OpenSeries]:
@@ -65,7 +50,7 @@ def is_faulty(leg: RunMetrics, follow_up: FollowUp | None) -> bool:
     if leg.has_unprovoked_election_failures:
         is_refuted = follow_up is not None and follow_up.without_faults == ()
         return not is_refuted
-    stands = any(_stands(leg, series) for series in open_series(leg))
+    stands = any(has_had_its_time(leg, series) for series in open_series(leg))
     has_recovered = follow_up is not None and follow_up.next_leader_tick(leg.leg_index) is not None
     return (stands or certain_loss(leg) is not None) and not has_recovered
 
@@ -94,61 +79,15 @@ def drift_reason(metrics: RunMetrics, follow_up: FollowUp | None) -> Reason | No
 def unexcused_elections(metrics: RunMetrics) -> list[RunVerdict]:
     """Return the warning about custom elections that fail a run, however it would go on."""
     return [
-        _warning(name, leg.election_failures.problem)
+        election_warning(name, leg.election_failures.problem)
         for name, leg in named_legs(metrics)
         if leg.election_failures and leg.election_failures.problem
     ][:1]
 
 
-def unrecovered_elections(longer: RunMetrics, custom: CustomParts | None) -> list[RunVerdict]:
-    """Return the warning about the custom elections of a first stage (rules 2, 3 and 5).
-
-    `custom` builds the code of the repeat; None if the run cannot be repeated.
-    """
-    if found := unexcused_elections(longer):
-        return found
-    run = longer.trajectory
-    ticks = lasting_end(run.scenario, run.end_tick)
-    can_repeat = custom is not None and run.ending == COMPLETE and can_last(run.scenario, ticks)
-    needs_repeat = has_lost_leader = False
-    for name, leg in named_legs(longer):
-        failures = leg.election_failures
-        may_repeat = can_repeat and failures is not None and failures.is_impaired
-        for series in open_series(leg):
-            is_whole_stage = lasting_end(run.scenario, series.first_tick) <= run.end_tick
-            if series.problem and _stands(leg, series) and (is_whole_stage or not may_repeat):
-                return [_warning(name, series.problem)]
-        if problem := certain_loss(leg):
-            return [_warning(name, problem)]
-        has_lost_leader |= can_repeat and lost_leader(leg) is not None
-        needs_repeat |= may_repeat and _mostly_fail(leg)
-    if custom is None:
-        return []
-    when = f"at {run.end_tick * run.tick_s:g} s"
-    if has_lost_leader:
-        repeat = _with_last_link_command(run, UNIMPAIRED, ticks)
-        found = _failures_of_repeat(repeat, custom, f"whose loss and delay end {when}")
-    if needs_repeat and not found:
-        repeat = _with_last_link_command(run, LinkRepair(()), ticks)
-        found = _failures_of_repeat(repeat, custom, f"whose links are healed {when}")
-    return found
-
-
-def _warning(prefix: str, problem: Problem) -> RunVerdict:
+def election_warning(prefix: str, problem: Problem) -> RunVerdict:
+    """Return a problem as a warning. The `prefix` names its leg."""
     return RunVerdict(KIND, prefix + problem.finding, advice=problem.advice)
-
-
-def hidden_failures(longer: RunMetrics, custom: CustomParts | None) -> list[RunVerdict]:
-    """Return the warning about custom elections that fail without the faults too (rule 4)."""
-    scenario = longer.trajectory.scenario
-    if custom is None or not scenario.has_custom_election or is_never_whole(longer):
-        return []
-    fault_free, ticks = without_faults(scenario), lasting_end(scenario, 0)
-    if fault_free.digest == scenario.digest or not any(
-        leg.election_failures and _last_failures(leg, ticks).any() for _, leg in named_legs(longer)
-    ):
-        return []
-    return _failures_of_repeat(fault_free, custom, "without faults")
 
 
 def is_never_whole(metrics: RunMetrics) -> bool:
@@ -162,43 +101,11 @@ def is_never_whole(metrics: RunMetrics) -> bool:
     )
 
 
-def _failures_of_repeat(scenario: Scenario, custom: CustomParts, method: str) -> list[RunVerdict]:
-    return [
-        each._replace(finding=f"{each.finding}, in a repeat {method}")
-        for each in unrecovered_elections(RunMetrics(simulated_again(scenario, custom)), None)
-    ]
-
-
-def _stands(leg: RunMetrics, series: OpenSeries) -> bool:
+def has_had_its_time(leg: RunMetrics, series: OpenSeries) -> bool:
     """Return whether a series has had its time. A fault also touches an epoch at each end of it."""
     scenario = leg.trajectory.scenario
     needed_ticks = timed_end(scenario, 0) - 2 * scenario.election.period_ticks
     return series.untouched_ticks >= max(needed_ticks, 1)
-
-
-def _mostly_fail(leg: RunMetrics) -> bool:
-    """Return whether most of the last elections failed."""
-    failed = _last_failures(leg, timed_end(leg.trajectory.scenario, 0))
-    return 2 * int(failed.sum()) > len(failed)
-
-
-def _last_failures(leg: RunMetrics, ticks: int) -> Flags:
-    """Return whether each election of the last `ticks` failed."""
-    assert leg.epochs is not None
-    election = leg.trajectory.scenario.election
-    rows = slice(-max(ticks // election.period_ticks, 1), None)
-    return leg.epochs.failed_outright(election, rows)
-
-
-def _with_last_link_command(run: Trajectory, command: LinkCommand, ticks: int) -> Scenario:
-    scenario = continuation(run, {}, ticks)
-    before = (event for event in scenario.events if event.tick < run.end_tick)
-    after = (
-        event
-        for event in scenario.events
-        if event.tick >= run.end_tick and not isinstance(event.command, LinkCommand)
-    )
-    return replace(scenario, events=(*before, ScenarioEvent(run.end_tick, command), *after))
 
 
 def named_legs(metrics: RunMetrics) -> list[tuple[str, RunMetrics]]:

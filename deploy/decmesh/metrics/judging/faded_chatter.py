@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterable, Sequence
 
 from msgspec import UNSET, structs
 
-from decmesh.metrics.judging.follow_up import FollowUp, can_continue
+from decmesh.metrics.judging.follow_up import FollowUp
+from decmesh.metrics.judging.follow_up_policy import can_continue
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from decmesh.metrics.run_metrics import RunMetrics
 

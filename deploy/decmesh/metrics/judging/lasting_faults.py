@@ -11,11 +11,11 @@ A network has not recovered in any of these cases:
    not count, because a majority can elect one without a board that is lost for good.
 """
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
 
 import numpy as np
 
-from decmesh.metrics.injected.faults import Fault, link_faults, outages
+from decmesh.metrics.injected.faults import electing_outages, link_faults
 from decmesh.metrics.injected.silent_boards import silent_boards
 from decmesh.metrics.network.heals import correct_election_tick, decision_ticks
 from decmesh.metrics.run_metrics import RunMetrics
@@ -57,12 +57,6 @@ def has_lasting_fault(run: RunMetrics) -> bool:
             return True
     since_tick = max((tick for tick, _ in faults.values()), default=0)
     return _final_elections_failed(epochs, since_tick)
-
-
-def electing_outages(run: Trajectory) -> Iterator[Fault]:
-    """Yield the outages of all boards except holders, which take part in no election."""
-    holders = {run.joints[board] for board in run.scenario.holders}
-    return (outage for outage in outages(run) if outage.absent_joint not in holders)
 
 
 def _lacks_a_board(run: Trajectory) -> bool:

@@ -9,7 +9,8 @@ from msgspec.structs import replace
 
 from decmesh.metrics.injected.faults import outages
 from decmesh.metrics.judging.fall_cause import RECENT_S
-from decmesh.metrics.judging.follow_up import FollowUp, can_follow
+from decmesh.metrics.judging.follow_up import FollowUp
+from decmesh.metrics.judging.follow_up_policy import can_follow
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import continuation
 from decmesh.recording.repeats import repeat_simulation

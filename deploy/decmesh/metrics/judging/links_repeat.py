@@ -20,7 +20,7 @@ from msgspec.structs import replace
 
 from decmesh.metrics.injected.history import fault_history
 from decmesh.metrics.judging.election_verdict import KIND, links_fail_most, named_legs
-from decmesh.metrics.judging.follow_up import can_continue
+from decmesh.metrics.judging.follow_up_policy import can_continue
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict
 from decmesh.metrics.judging.lockstep_repeat import in_lockstep

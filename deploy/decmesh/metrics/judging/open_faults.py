@@ -13,9 +13,7 @@ from decmesh.metrics.injected.faults import Fault, FaultKind
 from decmesh.metrics.judging.bad_stretches import bad_stretches
 from decmesh.metrics.judging.durations import lasting_end, loss_end, permanent_from, timed_end
 from decmesh.metrics.judging.election_verdict import open_series
-from decmesh.metrics.judging.follow_up import (
-    can_continue,
-)
+from decmesh.metrics.judging.follow_up_policy import can_continue
 from decmesh.metrics.judging.long_outages import long_outages
 from decmesh.metrics.judging.planned_events import planned_range
 from decmesh.metrics.network.failover import first_open_loss

@@ -8,7 +8,8 @@ from typing import Any
 
 from decmesh.isolation.machine_errors import note_error
 from decmesh.metrics.judging.custom_repeat import NoCopyError
-from decmesh.metrics.judging.follow_up import FollowUp, FollowUpPlan, LockstepRepeat, can_follow
+from decmesh.metrics.judging.follow_up import FollowUp, LockstepRepeat
+from decmesh.metrics.judging.follow_up_policy import FollowUpPlan, can_follow
 from decmesh.metrics.judging.follow_up_run import OBSTACLES, Continued, simulate_follow_up
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.metrics.judging.links_repeat import failures_without_events

@@ -9,7 +9,7 @@ outage do not count, because healthy firmware may begin to report its elections 
 
 import numpy as np
 
-from decmesh.metrics.judging.lasting_faults import electing_outages
+from decmesh.metrics.injected.faults import electing_outages
 from decmesh.metrics.posture.indices import Elections
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.epochs import NEVER

@@ -9,7 +9,8 @@ import pytest
 from decmesh import test
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import extension
-from decmesh.metrics.judging.follow_up import FollowUp, FollowUpPolicy
+from decmesh.metrics.judging.follow_up import FollowUp
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.posture.settling import Sway
 from decmesh.recording.trajectory import Simulation, simulated
 from decmesh.scenario.load import load

@@ -5,7 +5,7 @@ import pytest
 import decmesh
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import durations
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.run_metrics import RunMetrics
 from tests.decmesh.metrics.judging.new_bodies import new_body
 from tests.decmesh.recordings import run

@@ -11,7 +11,8 @@ from decmesh.isolation.forks import call_isolated
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import repeater
 from decmesh.metrics.judging.durations import failure_end
-from decmesh.metrics.judging.follow_up import FollowUpPolicy, ObstacleKind
+from decmesh.metrics.judging.follow_up import ObstacleKind
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.judging.repeater import Repeater
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.reading import read_recording

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 import decmesh
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.judging.repeater import Repeater
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load

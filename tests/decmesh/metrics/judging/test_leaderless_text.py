@@ -5,7 +5,7 @@ import pytest
 import decmesh
 from decmesh.live.finished_runs import outcome_view
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category
 from decmesh.metrics.judging.leaderless_text import GAP_LIMIT, OVERLAP_LIMIT, leaderless_notes

@@ -5,7 +5,7 @@ import random
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.judging.open_faults import open_faults
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import continuation

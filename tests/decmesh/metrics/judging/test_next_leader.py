@@ -6,7 +6,8 @@ import pytest
 
 import decmesh
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy, stored_judging
+from decmesh.metrics.judging.follow_up import stored_judging
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.tolerance.plans.faults import Plan

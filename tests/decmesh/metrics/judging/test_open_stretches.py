@@ -8,7 +8,8 @@ from msgspec import UNSET, structs, to_builtins
 
 import decmesh
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy, stored_judging
+from decmesh.metrics.judging.follow_up import stored_judging
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.judging.kinds import Category
 from decmesh.metrics.judging.open_stretches import open_measures
 from decmesh.metrics.judging.requirements import judged

@@ -7,7 +7,7 @@ import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import follow_up_run
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from protocol.robot.scenario import ScenarioError

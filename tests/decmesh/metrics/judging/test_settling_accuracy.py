@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 

@@ -3,7 +3,7 @@
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from tests.decmesh.metrics.network import stateful_rules

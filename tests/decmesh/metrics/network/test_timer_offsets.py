@@ -9,7 +9,7 @@ from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.election_verdict import drift_reason, unexcused_elections
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.metrics.network.timer_forecast import TimerForecast
 from decmesh.scenario.load import load

@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.posture.loose_joints import swinging_joints
 from decmesh.metrics.posture.lost_posture import SampledJoints
 from decmesh.recording.trajectory import simulated

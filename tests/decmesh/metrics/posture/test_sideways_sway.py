@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.posture.indices import samples
 from decmesh.metrics.posture.sideways_sway import growing_sideways_sway
 from decmesh.recording.trajectory import simulated

@@ -7,7 +7,7 @@ import pytest
 
 from decmesh.launch.twin import Twin
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.posture.ground_reaction import ground_reaction
 from decmesh.scenario.load import load
 from tests import commands

@@ -5,7 +5,7 @@ import random
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.prediction.network.rounds import must_fail
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load

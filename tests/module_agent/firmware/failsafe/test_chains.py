@@ -6,7 +6,7 @@ import pytest
 
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
-from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.recording.trajectory import simulated
 from module_agent.firmware.config import board_config
