@@ -19,7 +19,7 @@ from tests import fork_server, forks
 from tests.interruptions import install_interruption
 
 PRELOADED = (
-    "zenoh", "typer", "decmesh.report.compose", "decmesh.metrics.results",
+    "zenoh", "typer", "decmesh.report.compose", "decmesh.verdict.results",
     "decmesh.recording.replay.verification",
     "decmesh.scenario.load", "decmesh.prediction.stability", "decmesh.launch.processes",
     "rich.progress", "decmesh.launch.run", "decmesh.launch.control_client",

@@ -54,7 +54,9 @@ AREAS = (
     "module_agent/firmware/links",
     "module_agent/firmware/control",
     "plant_server/session",
-    "deploy/decmesh/metrics/judging",
+    "deploy/decmesh/verdict/records",
+    "deploy/decmesh/verdict/rules",
+    "deploy/decmesh/verdict/repeats",
     "deploy/decmesh/metrics/network",
 )
 BATCH = 500

@@ -1,7 +1,7 @@
 """The table of the categories of reasons."""
 
-from decmesh.metrics.judging.judgement import Reason
-from decmesh.metrics.judging.kinds import CATEGORIES, Category
+from decmesh.verdict.records.judgement import Reason
+from decmesh.verdict.records.kinds import CATEGORIES, Category
 from deploy.codegen.markdown import attribute_docs, table
 
 

@@ -1,8 +1,6 @@
 """Tables of the keys in `summary.json`, generated from its types."""
 
 from decmesh.metrics.failsafe import FailsafeSummary
-from decmesh.metrics.judging.kinds import VerdictKind
-from decmesh.metrics.judging.requirement_result import Comparison
 from decmesh.metrics.network.bus import BusLineSummary, BusLinkSummary, BusSummary
 from decmesh.metrics.network.consensus_summary import LatencySummary, LeaderSummary
 from decmesh.metrics.network.failover import FailoverSummary
@@ -14,9 +12,11 @@ from decmesh.metrics.posture.com_path import ComPath
 from decmesh.metrics.posture.foot_margin import FootMargin
 from decmesh.metrics.posture.indices import Elections, Energy, Indices
 from decmesh.metrics.posture.sole_needed import SoleNeeded
-from decmesh.metrics.summary import SummaryKeys, WarningKeys
 from decmesh.recording.mcu_load import McuLoad
 from decmesh.upgrade.earlier_boards import EarlierBoards
+from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.records.requirement_result import Comparison
+from decmesh.verdict.summary import SummaryKeys, WarningKeys
 from deploy.codegen.markdown import attribute_docs, table
 
 PARTS: dict[str, type] = {

@@ -34,7 +34,7 @@ def collapse_line(spool: Path | None, log: Callable[[str], None]) -> str:
     if spool is None or not spool.is_file():
         log("the run was not checked for a collapse; record it with --spool FILE")
         return ""
-    command = module_command("decmesh.metrics.collapse_check", str(spool))
+    command = module_command("decmesh.verdict.collapse_check", str(spool))
     check = subprocess.run(
         command, capture_output=True, encoding="utf-8", env=child_environment(), check=False
     )

@@ -6,11 +6,11 @@ from functools import cache, partial
 from pathlib import Path
 
 from decmesh.acceptance.runs import OwnRun
-from decmesh.metrics.judging.durations import DOUBLINGS, FOLLOW_UP_S
-from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import EMULATED, available, read_scenario
 from decmesh.scenario.specification import allowed_in
+from decmesh.verdict.records.follow_up import FollowUp
+from decmesh.verdict.rules.durations import DOUBLINGS, FOLLOW_UP_S
 from protocol.process.exit_codes import ExitCode
 from tests.bench.commands import Checkout, checkouts_of
 from tests.bench.registry import BASELINE, Contender, Figures, Group, Ratio, Settings

@@ -11,7 +11,6 @@ from matplotlib import style
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.fault_log import faults_in_range
 from decmesh.metrics.posture.sole_needed import contact_needed
 from decmesh.plots.fault_marks import COLOUR, SHADE
@@ -19,6 +18,7 @@ from decmesh.plots.figures import STYLE, WIDTH_IN
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.report.charts.timeline import draw_timeline, lane_names
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
 
 LINES = {"fail-operational": ("#0072b2", "-"), "basic": ("#c0341d", "--")}
 

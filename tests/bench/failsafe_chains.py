@@ -8,9 +8,9 @@ from itertools import product
 
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
-from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.scenario.chain.design import duration_s
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
+from decmesh.verdict.records.gates import verdict_gate
 from tests.module_agent.firmware.failsafe import chains
 from tests.module_agent.firmware.failsafe.runs import event
 

@@ -10,7 +10,6 @@ import argparse
 from random import Random
 from statistics import median
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.studies.interpretations.catalogue import (
@@ -21,6 +20,7 @@ from decmesh.studies.interpretations.catalogue import (
     TRUNK,
     shank_deg,
 )
+from decmesh.verdict.analysis import RunAnalysis
 from plant_server.session.record import COMPLETE
 
 SEED = 1

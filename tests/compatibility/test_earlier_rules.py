@@ -10,9 +10,6 @@ import numpy as np
 import pytest
 
 from decmesh import Scenario
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging import durations
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.reading import read_recording
 from decmesh.recording.repeats import simulated_again
@@ -22,6 +19,9 @@ from decmesh.scenario.uses import CHECK
 from decmesh.upgrade import earlier_rules
 from decmesh.upgrade.origin import CHANGED_RULES, EARLIER_RULES, ENCODER_FIX, RULES_DECLARATIONS
 from decmesh.upgrade.scenario_files import EFFECT
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
+from decmesh.verdict.rules import durations
 from module_agent.backend import BACKEND_VARIABLE
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import canonical, with_current_rules

@@ -6,16 +6,16 @@ from pathlib import Path
 import pytest
 from msgspec import UNSET
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.fault_log import listed_faults
-from decmesh.metrics.judging.follow_up import ObstacleKind, StoredJudging, stored_judging
-from decmesh.metrics.judging.late_faults import FILE_LIMIT
 from decmesh.recording.as_scenario import same_motion, saved_scenario
 from decmesh.recording.reading import read_recording
 from decmesh.recording.recorded_events import recorded_tables
 from decmesh.scenario.inverse_events import event_tables
 from decmesh.upgrade.follow_ups import upgrade_judging
 from decmesh.upgrade.link_faults import with_link_durations
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.follow_up import ObstacleKind, StoredJudging, stored_judging
+from decmesh.verdict.rules.late_faults import FILE_LIMIT
 from tests.commands import decmesh
 
 STORED = Path(__file__).parent / "recordings"

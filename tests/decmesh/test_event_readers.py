@@ -20,12 +20,12 @@ from hypothesis import strategies as st
 from msgspec import to_builtins
 
 from decmesh.launch.twin import Twin
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.event_timeline import event_entries, timeline
 from decmesh.recording.mcap import channels, messages
 from decmesh.recording.mcap.channel import encode_all
 from decmesh.recording.replay.engine import Replay
 from decmesh.recording.trajectory import Trajectory
+from decmesh.verdict.analysis import RunAnalysis
 from module_agent.assembly import SANDBOXED
 from plant_server.session.control import Control
 from plant_server.session.record import COMPLETE, Outcome, TickRecord

@@ -38,7 +38,7 @@ class Law:
         load = seen.body.supported
         return -(load.mass_kg * 9.81 * load.x_m + 60 * seen.error_rad + 20 * seen.rate_rad_s)
 """
-FOLLOW_UP = "decmesh.metrics.judging.repeater.simulate_follow_up"
+FOLLOW_UP = "decmesh.verdict.repeats.repeater.simulate_follow_up"
 RESULT = "decmesh.sweep.journal.Journal.write"
 BATCH = "decmesh.studies.study.run.Study.run"
 LAUNCH = "decmesh.cli.recorded_run.run_scenario"

@@ -9,12 +9,12 @@ import pytest
 
 import decmesh
 from decmesh.launch.twin import Twin
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.fault_log import listed_faults
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.continuation import continuation
 from decmesh.recording.leader_events import named_events
 from decmesh.recording.trajectory import simulated
+from decmesh.verdict.analysis import RunAnalysis
 from module_agent.assembly import build_board
 from plant_server.session.control import Control
 from plant_server.session.watch import PlantWatch

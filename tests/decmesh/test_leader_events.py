@@ -9,10 +9,10 @@ import pytest
 
 import decmesh
 from decmesh.launch.twin import Twin
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.continuation import continuation
 from decmesh.recording.trajectory import simulated
+from decmesh.verdict.analysis import RunAnalysis
 from module_agent.assembly import build_board
 from plant_server.session.control import Control
 from plant_server.session.watch import PlantWatch

@@ -9,10 +9,10 @@ from rich.console import Console
 from decmesh.live.page_sources import RecordedSource
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.server import Request
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.report.compose import compose
 from decmesh.report.runs import analyse_recording
 from decmesh.text.overview import overview
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh import recordings
 from tests.work import lines_run
 

@@ -44,7 +44,8 @@ def commands_in(text: str) -> list[str]:
 def test_the_messages_that_lead_to_a_rule_are_in_the_source() -> None:
     table = section(CHAPTERS / "reference/judging.md", "Find the rule for a message")
     messages = re.findall(r"`([^`]+)`", "".join(re.findall(r"^\|.*", table, re.MULTILINE)))
-    source = "".join(map(text_of, (ROOT / "deploy/decmesh/metrics").rglob("*.py")))
+    folders = (ROOT / "deploy/decmesh" / name for name in ("metrics", "verdict"))
+    source = "".join(text_of(file) for folder in folders for file in folder.rglob("*.py"))
     assert messages
     assert [message for message in messages if message not in source] == []
 

@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.summary import Summary
 from decmesh.scenario.load import load
 from decmesh.studies.interpretations.score import score
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.summary import Summary
 from tests.decmesh import recordings
 from tests.docs.documents import CHAPTERS, section, text_of
 

@@ -9,9 +9,9 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import Trajectory
+from decmesh.verdict.analysis import RunAnalysis
 from tests.backends import on_both_backends, simulated_on
 from tests.paper import election_model as model
 from tests.paper.election_model import LUMPED_DELAY_TICKS, PERIOD_TICKS, Plan

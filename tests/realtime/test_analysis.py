@@ -6,13 +6,13 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.network.election_causes import election_failures
 from decmesh.metrics.network.election_latency import election_latency
 from decmesh.metrics.network.election_suspects import missed_deadlines
 from decmesh.prediction.loop.closed_loop import ClosedLoop
 from decmesh.prediction.loop.loop_delay import loop_delay_ticks, lumped_ticks_max
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
 from protocol.robot.events import Departure, Plug, Unplug, command_of
 from tests.decmesh.metrics.network.failure_text import described
 from tests.realtime.robot import MS, Host, NativeRobot

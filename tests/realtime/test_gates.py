@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.silent_boards import silent_boards
-from decmesh.metrics.judging.requirements import checked_requirement
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.rules.requirements import checked_requirement
 from protocol.robot.events import Departure, FreshTorque, StaleTorque, Unplug
 from tests.decmesh.recordings import read_back, run
 from tests.realtime.robot import MS, Host, NativeRobot

@@ -2,8 +2,8 @@
 
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh.recordings import read_back
 from tests.realtime.robot import MS, Host, NativeRobot
 from tests.recorded import collected, loop_iterations

@@ -2,11 +2,11 @@
 
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.network.realtime_summary import realtime_summary
 from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
 from decmesh.text.realtime_table import verdict
+from decmesh.verdict.analysis import RunAnalysis
 from tests.realtime.robot import MS, Host, RealtimeRobot
 from tests.recorded import realtime_times, replay
 

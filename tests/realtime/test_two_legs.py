@@ -11,9 +11,9 @@ from typer.testing import CliRunner
 from decmesh.cli.application import app
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.recorded_timeline import recorded_routes
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.report.page import PageTable
+from decmesh.verdict.analysis import RunAnalysis
 from module_agent.firmware.config import board_config
 from module_agent.firmware.control.sideways_balance import SidewaysBalance
 from module_agent.firmware.failsafe.parameters import TIMEOUT_TICKS

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from decmesh.launch import rigs
-from decmesh.metrics.judging import durations
 from decmesh.metrics.posture import settling
 from decmesh.scenario.load import load
+from decmesh.verdict.rules import durations
 from tests.ports import in_rig_folder_only
 from tests.system.c_board import program  # noqa: F401 - a fixture
 from tests.system.rig import Rig

@@ -8,7 +8,6 @@ import numpy as np
 import pytest
 
 from decmesh.launch.twin import Twin
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.measures.names import measure_names, names_needing
 from decmesh.metrics.measures.record import Needs
 from decmesh.recording.delivery_status import DeliveryStatus
@@ -16,6 +15,7 @@ from decmesh.recording.trajectory import simulated
 from decmesh.report.compose import compose
 from decmesh.report.runs import analyse_recording
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
 from module_agent.assembly import build_board
 from module_agent.firmware.board_in_c import C_AVAILABLE, BoardInC
 from protocol.process.exit_codes import ExitCode

@@ -9,9 +9,9 @@ import pytest
 
 import decmesh as api
 from decmesh.acceptance import process_run
-from decmesh.metrics.judging import durations
 from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
+from decmesh.verdict.rules import durations
 from protocol.process.stop_signals import StoppedError
 from tests.system.external_boards import BUILT_IN
 from tests.system.test_rejected_frames import FAULTY_HIP, TEXTS

@@ -8,9 +8,9 @@ from msgspec import structs
 
 import decmesh
 from decmesh.launch.twin import Twin
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.prediction.agreement import agreement
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
 from module_agent.assembly import assemble, build_board
 from protocol.robot.quorum import VOTERS_MAX
 from protocol.robot.scenario import ConflictError, LinkFaults, ScenarioError

@@ -2,7 +2,7 @@
 
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
+from decmesh.verdict.analysis import RunAnalysis
 from protocol.process.exit_codes import ExitCode
 from tests.decmesh import recordings
 from tests.decmesh.emulation import needs_mujoco

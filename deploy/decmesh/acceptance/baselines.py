@@ -19,11 +19,11 @@ from msgspec import Struct, convert
 
 from decmesh.acceptance.specification import Specification
 from decmesh.launch.folders import RUNS
-from decmesh.metrics.judging.judgement import Status
 from decmesh.sweep.journal import JOURNAL
 from decmesh.upgrade.stored_tests import upgrade_test
 from decmesh.user_files.atomic_file import atomic_path
 from decmesh.user_text import read_user_text
+from decmesh.verdict.records.judgement import Status
 from protocol.robot.scenario import SCENARIO_BYTES_MAX
 
 JSON, PREVIOUS = "test.json", "test.previous.json"

@@ -3,11 +3,6 @@
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cached_property
 
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.requirements import (
-    checked_requirement,
-    needs_processes,
-)
 from decmesh.metrics.measures.names import (
     measure_names,
     measure_of,
@@ -18,6 +13,11 @@ from decmesh.metrics.measures.record import Kind, Needs
 from decmesh.metrics.measures.signals import is_signal_measure, recorded_measures, undefined_reason
 from decmesh.recording.election_traffic import has_relayed_votes
 from decmesh.scenario.joint_terms import is_joint_measure
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.rules.requirements import (
+    checked_requirement,
+    needs_processes,
+)
 from protocol.robot.scenario import Scenario
 
 

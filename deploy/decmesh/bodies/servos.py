@@ -21,12 +21,12 @@ from msgspec import structs
 
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
-from decmesh.metrics.judging import gates
 from decmesh.prediction.loop.cuts import fallback_stability
 from decmesh.prediction.loop.damping import DampingSearch
 from decmesh.prediction.loop.parts import PARTS, with_parts
 from decmesh.prediction.loop.switched import switched_stability
 from decmesh.tabular.columns import Floats
+from decmesh.verdict.records import gates
 from protocol.robot.scenario import Scenario
 
 DELAYS_MS = (10.0, 5.0, 4.0, 3.0, 2.0, 1.0)

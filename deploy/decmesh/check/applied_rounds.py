@@ -28,7 +28,7 @@ from decmesh.scenario.traces.loops import Loop
 from protocol.robot.network import Link
 from protocol.robot.scenario import Scenario, ScenarioError
 lazy from decmesh.check.trial_run import trial_obstacle, trial_problems
-lazy from decmesh.metrics.judging.gates import shows_instability
+lazy from decmesh.verdict.records.gates import shows_instability
 
 ROUND_KEYS = "election.rounds=", "election.period_s=", "election.incomplete="
 

@@ -19,8 +19,6 @@ from decmesh.check.applied_rounds import (
 from decmesh.check.failures import NegativeVerdict, failures
 from decmesh.check.overrides import Apply, Overrides
 from decmesh.check.trial_run import trial_obstacle, trial_problems
-from decmesh.metrics.judging.judgement import Reason, Status
-from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.prediction.agreement import Agreement, most_would_fail
 from decmesh.prediction.loop.blas_threads import one_blas_thread
 from decmesh.prediction.network.bus import is_overloaded
@@ -30,6 +28,8 @@ from decmesh.prediction.stability import Refutation, Stability, has_problem, ove
 from decmesh.progress import spinner
 from decmesh.scenario.traces.loops import Loop, link_loops
 from decmesh.scenario.traces.steps import state_lengths
+from decmesh.verdict.records.judgement import Reason, Status
+from decmesh.verdict.records.kinds import VerdictKind
 from protocol.robot.network import Link
 from protocol.robot.scenario import Scenario
 lazy from decmesh.check.remedy_search import with_remedy

@@ -4,7 +4,7 @@ from functools import partial
 
 from decmesh.isolation.scratch_folder import has_updated_input
 from decmesh.launch.emulation import first_tick_faults
-from decmesh.metrics.judging.custom_repeat import call_again, with_note_printed
+from decmesh.verdict.repeats.custom_repeat import call_again, with_note_printed
 from protocol.robot.scenario import Scenario, ScenarioError
 
 

@@ -17,9 +17,6 @@ from decmesh.check.advice import LegStability, least_stable_leg, stabilising_ove
 from decmesh.check.network_remedies import changes_bus_hardware, network_remedies
 from decmesh.check.overrides import Apply, Overrides, merged
 from decmesh.check.trial_run import trial_obstacle, trial_problems
-from decmesh.metrics.judging import gates
-from decmesh.metrics.judging.judgement import Reason, Status
-from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.prediction.loop.closed_loop import ClosedLoop, unsupported
 from decmesh.prediction.loop.switched import LARGE_STATES, switched_stability
 from decmesh.prediction.network.bus import delay_overrides, is_overloaded, model_robot
@@ -34,6 +31,9 @@ from decmesh.prediction.stability import (
     is_unstable,
     not_analysed,
 )
+from decmesh.verdict.records import gates
+from decmesh.verdict.records.judgement import Reason, Status
+from decmesh.verdict.records.kinds import VerdictKind
 from protocol.robot.scenario import Scenario, ScenarioError
 
 REMEDIES_MAX = 7

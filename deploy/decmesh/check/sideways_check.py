@@ -6,7 +6,6 @@ from importlib.util import find_spec
 
 from decmesh.check.overrides import Apply, Overrides
 from decmesh.check.trial_run import TICK_MIN_S
-from decmesh.metrics.judging.custom_repeat import call_again, with_note_printed
 from decmesh.prediction.network.bus import is_overloaded
 from decmesh.prediction.stability import SidewaysStability, Stability, is_unstable
 from decmesh.progress import spinner
@@ -15,6 +14,7 @@ from decmesh.scenario.user_code.inventory import CustomCode
 from decmesh.tuning.gains import KINDS, changed_gains
 from decmesh.tuning.sideways import SidewaysTest
 from decmesh.tuning.sideways_gains import body_gains, candidates
+from decmesh.verdict.repeats.custom_repeat import call_again, with_note_printed
 from module_agent.assembly import SANDBOXED, CustomParts
 from protocol.robot.scenario import Scenario, ScenarioError
 

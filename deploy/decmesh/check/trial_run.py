@@ -10,15 +10,15 @@ import numpy as np
 from msgspec.structs import replace
 
 from decmesh.evaluation.judged_run import JudgedRun
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging import gates
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy, can_follow
-from decmesh.metrics.judging.judgement import Reason
-from decmesh.metrics.judging.kinds import Category
 from decmesh.prediction.loop.linear_plant import standing_posture_rad
 from decmesh.prediction.network.trial_events import trial_events, trial_ticks
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.user_code.inventory import CustomCode
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records import gates
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy, can_follow
+from decmesh.verdict.records.judgement import Reason
+from decmesh.verdict.records.kinds import Category
 from protocol.robot.scenario import Scenario
 
 TICK_MIN_S = 1e-4

@@ -12,10 +12,10 @@ from decmesh.generated_tests.elections.tests import add_election_tests
 from decmesh.generated_tests.folder import Changes, TestFolder
 from decmesh.generated_tests.own_run import own_fall
 from decmesh.generated_tests.plan import BASE, OPTIONAL, Plan
-from decmesh.metrics.judging.requirements import check_requirements
 from decmesh.scenario.prepare import Prepared, prepare
 from decmesh.scenario.reading import available
 from decmesh.scenario.uses import GENERATE
+from decmesh.verdict.rules.requirements import check_requirements
 from protocol.counts import counted
 from protocol.process.exit_codes import ExitCode
 from protocol.process.scenario_loader import is_resolved

@@ -8,16 +8,16 @@ from typing import Any, NamedTuple, Self
 
 from msgspec import Struct
 
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUp
-from decmesh.metrics.judging.judgement import Gate, Reason, Status
-from decmesh.metrics.judging.kinds import Category, VerdictKind
-from decmesh.metrics.judging.leaderless_text import final_stretches
-from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.measures.names import measure_of
 from decmesh.metrics.measures.record import Kind
 from decmesh.metrics.measures.values import legs_of
 from decmesh.metrics.network.leaderless import Leaderless
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.follow_up import FollowUp
+from decmesh.verdict.records.judgement import Gate, Reason, Status
+from decmesh.verdict.records.kinds import Category, VerdictKind
+from decmesh.verdict.records.requirement_result import RequirementResult
+from decmesh.verdict.rules.leaderless_text import final_stretches
 from plant_server.session.record import COMPLETE, CUT_OFF
 from protocol.process.streams import one_line
 

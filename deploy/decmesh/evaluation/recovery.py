@@ -12,15 +12,15 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from decmesh.evaluation.stance import STANCE_TOLERANCES, stance_states
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.obstacles import INCIDENTAL
-from decmesh.metrics.judging import gates
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
-from decmesh.metrics.judging.judgement import Reason
-from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.recording.trajectory import Simulation, Trajectory
 from decmesh.scenario.user_code.inventory import CustomCode
 from decmesh.tabular.columns import Floats
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records import gates
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
+from decmesh.verdict.records.judgement import Reason
+from decmesh.verdict.records.kinds import RunVerdict
 from plant_server.session.record import CUT_OFF
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import State

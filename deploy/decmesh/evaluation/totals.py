@@ -7,12 +7,12 @@ counts. A count of elections or seconds keeps only its lower limits, and a signa
 
 from collections.abc import Iterable, Mapping
 
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.requirement_result import RequirementResult
-from decmesh.metrics.judging.requirements import judged
 from decmesh.metrics.measures.names import measure_of
 from decmesh.metrics.measures.record import Kind
 from decmesh.scenario.requirements import Requirement, parse_requirement
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.requirement_result import RequirementResult
+from decmesh.verdict.rules.requirements import judged
 
 Energies = Mapping[str, float]
 """Values by the name of their measure."""

@@ -7,9 +7,9 @@ from functools import partial
 
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
-from decmesh.metrics.judging.custom_repeat import call_again, trial_timeout_s
-from decmesh.metrics.judging.follow_up_policy import can_follow
-from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.verdict.records.follow_up_policy import can_follow
+from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.repeats.custom_repeat import call_again, trial_timeout_s
 from protocol.robot.scenario import Scenario
 
 

@@ -6,10 +6,10 @@ from typing import Any
 
 from decmesh.metrics.network.consensus_summary import with_failures
 from decmesh.metrics.posture.indices import count_elections
-from decmesh.metrics.summary import finite_json
 from decmesh.recording.epochs import NEVER, Epochs
 from decmesh.tabular.columns import Floats
 from decmesh.text.consensus_rows import failure_text
+from decmesh.verdict.summary import finite_json
 from protocol.robot.scenario import ElectionSettings
 
 

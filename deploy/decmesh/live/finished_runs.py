@@ -8,13 +8,13 @@ from typing import Literal
 from msgspec import Struct
 
 from decmesh.live.server import Request, Routes
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
-from decmesh.metrics.judging.judgement import Status
-from decmesh.metrics.judging.leaderless_text import final_stretches
-from decmesh.metrics.judging.verdict_text import verdict_text, warning_lines
-from decmesh.metrics.judging.verdicts import divergence_fix
 from decmesh.recording.as_scenario import saved_scenario
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.judgement import Status
+from decmesh.verdict.rules.detection import divergence_fix
+from decmesh.verdict.rules.fall_cause import collapse_cause, fall_cause
+from decmesh.verdict.rules.leaderless_text import final_stretches
+from decmesh.verdict.rules.verdict_text import verdict_text, warning_lines
 from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, FELL, STOPPED
 
 HEADLINES = {

@@ -5,8 +5,8 @@
 3. A range without the start has no rise time, which depends on the angle at which a step began.
 """
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.text.table_ii import OVERSHOOT, has_fallen, needs_standing_body
+from decmesh.verdict.analysis import RunAnalysis
 
 
 def is_meaningless(run: RunAnalysis, measure: str) -> bool:

@@ -13,7 +13,7 @@ from typing import Literal, Self
 
 from jinja2 import Environment, StrictUndefined
 
-from decmesh.metrics.judging.requirement_result import RequirementResult
+from decmesh.verdict.records.requirement_result import RequirementResult
 from protocol.process.home_folder import shareable
 
 SVG_BYTES_MAX = 300_000

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.reading import read_recording
@@ -14,6 +13,7 @@ from decmesh.report.limits import on_leg
 from decmesh.report.page import Remark
 from decmesh.scenario.requirements import Requirement
 from decmesh.tabular.column_statistics import parts
+from decmesh.verdict.analysis import RunAnalysis
 from protocol.robot.scenario import Scenario
 
 

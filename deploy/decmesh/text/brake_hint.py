@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 from copy import deepcopy
 
-from decmesh.metrics.judging.limp_fall import limp_joints
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
+from decmesh.verdict.repeats.limp_fall import limp_joints
 from protocol.robot.scenario import ScenarioError
 
 SETTING = "unattended.how=braked"

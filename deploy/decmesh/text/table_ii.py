@@ -14,9 +14,9 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.metrics.posture.paper_match import PAPERS_SHA256
-from decmesh.metrics.summary import Summary
 from decmesh.progress import PlainConsole
 from decmesh.text.abbreviations import meanings
+from decmesh.verdict.summary import Summary
 from plant_server.session.record import DIVERGED, FELL
 from protocol.counts import all_names
 

@@ -4,7 +4,6 @@ from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 
 from decmesh.evaluation.judged_run import JudgedRun
-from decmesh.metrics.judging.repeatability import Difference
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.failure_log import LoggedFailure
 from decmesh.tolerance.finding_files import Findings
@@ -18,6 +17,7 @@ from decmesh.tolerance.searches.results import Failure
 from decmesh.tolerance.trials.extended_trial import ExtendedResult
 from decmesh.tolerance.trials.runner import PlanRunner
 from decmesh.tolerance.trials.trial import Trial, TrialResult
+from decmesh.verdict.repeats.repeatability import Difference
 from decmesh.work_count import WorkCount
 from protocol.process.stop_signals import StoppedError
 

@@ -6,7 +6,6 @@ from functools import partial
 from math import inf
 from pathlib import Path
 
-from decmesh.metrics.judging.repeatability import Difference
 from decmesh.metrics.network.recovery_parts import RecoveryParts
 from decmesh.tabular.confidence import clopper_pearson
 from decmesh.tolerance.finding_folder import FindingFolder
@@ -32,6 +31,7 @@ from decmesh.tolerance.searches.results import (
 from decmesh.tolerance.trials.budget import Budget
 from decmesh.tolerance.trials.extended_trial import ExtendedResult
 from decmesh.tolerance.trials.trial import ERROR, TrialResult
+from decmesh.verdict.repeats.repeatability import Difference
 
 PATTERN_LENGTH_MAX = 80
 """The characters of a claim's pattern that the name of its finding can contain."""

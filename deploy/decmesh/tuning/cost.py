@@ -15,12 +15,12 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.verdicts import posture_verdicts
 from decmesh.prediction.loop.closed_loop import ClosedLoop, if_computable, unsupported
 from decmesh.prediction.loop.damping import growth_at_margin_per_s
 from decmesh.recording.trajectory import Simulation, Trajectory
 from decmesh.scenario.lengthening import lengthened
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.rules.detection import posture_verdicts
 from module_agent.firmware.config import board_config, extra_features
 from plant_server.body.mujoco_profiler import profiler_paused
 from plant_server.session.record import COMPLETE

@@ -23,8 +23,6 @@ import numpy as np
 from msgspec import structs
 
 from decmesh.metrics.injected.fault_free import without_faults
-from decmesh.metrics.judging.durations import settling_ends
-from decmesh.metrics.judging.extension import late_problems
 from decmesh.metrics.posture.settling import LEVEL, Sway, final_sway
 from decmesh.metrics.posture.sideways_sway import peak_to_peak
 from decmesh.metrics.posture.stance import sideways_lean_rad
@@ -34,6 +32,8 @@ from decmesh.recording.trajectory import Simulation, Trajectory
 from decmesh.scenario.lengthening import lengthened
 from decmesh.tabular.columns import Floats
 from decmesh.tuning.problems import run_problems
+from decmesh.verdict.repeats.extension import late_problems
+from decmesh.verdict.rules.durations import settling_ends
 from module_agent.assembly import SANDBOXED, CustomParts
 from protocol.robot.biped import LEGS
 from protocol.robot.events import ReferenceChange, SidewaysPush

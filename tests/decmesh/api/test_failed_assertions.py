@@ -7,7 +7,6 @@ from _pytest._io.saferepr import saferepr
 
 import decmesh
 from decmesh.acceptance.results import Check, TestResult
-from decmesh.metrics.judging.judgement import Status
 from decmesh.tabular.brief_repr import LENGTH_MAX, brief_repr
 from decmesh.tolerance.searches.results import (
     ClaimResult,
@@ -17,6 +16,7 @@ from decmesh.tolerance.searches.results import (
     StressResult,
     ToleranceRow,
 )
+from decmesh.verdict.records.judgement import Status
 
 IMPOSSIBLE = "energy_j <= 0.001"
 SHORT = {"run.duration_s": 0.2, "require": ["fell == 0", IMPOSSIBLE]}

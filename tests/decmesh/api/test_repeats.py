@@ -9,8 +9,8 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.metrics.judging import repeater
-from decmesh.metrics.judging.verdict_text import ONLY_THE_RUN
+from decmesh.verdict.repeats import repeater
+from decmesh.verdict.rules.verdict_text import ONLY_THE_RUN
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_in_empty_folder")]
 SHORT = {"run.duration_s": 1, "run.tick_ms": 5}

@@ -12,12 +12,12 @@ import pytest
 
 import decmesh
 from decmesh.check import confirmed_check
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
-from decmesh.metrics.judging.judgement import Status
 from decmesh.prediction.network.trial_events import omitted_events
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
+from decmesh.verdict.records.judgement import Status
 from tests import commands
 from tests.decmesh.emulation import needs_mujoco
 

@@ -14,8 +14,8 @@ from typer.testing import CliRunner
 from decmesh.check.overrides import NO_ELECTIONS, merged
 from decmesh.check.trial_run import trial_problems
 from decmesh.cli.application import app
-from decmesh.metrics.judging.judgement import Status
 from decmesh.scenario.load import load
+from decmesh.verdict.records.judgement import Status
 from tests.decmesh.prediction.network.ping_logs import round_trips, write_log
 
 ROBOTS = int(os.environ.get("DECMESH_ADVISED_ROBOTS", "8"))

@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from decmesh.metrics.judging.limp_fall import limp_joints
 from decmesh.scenario.load import load
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.uses import RUN
 from decmesh.text.brake_hint import brake_hint
+from decmesh.verdict.repeats.limp_fall import limp_joints
 from tests.commands import decmesh
 from tests.decmesh.cli.quick_explain import explain_without_shortening
 

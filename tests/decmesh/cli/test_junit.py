@@ -6,13 +6,13 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
-from decmesh.metrics.judging.caveats import run_caveats, with_caveats
-from decmesh.metrics.judging.requirements import judged, junit_cases
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.studies.study.junit_cases import row_cases
+from decmesh.verdict.rules.caveats import run_caveats, with_caveats
+from decmesh.verdict.rules.requirements import judged, junit_cases
 from tests.commands import decmesh
 
 

@@ -5,11 +5,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.tuning.problems import run_problems
 from decmesh.tuning.standing import Verification
+from decmesh.verdict.analysis import RunAnalysis
 from plant_server.body.stance import TrunkState
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh

@@ -8,10 +8,6 @@ import pytest
 
 from decmesh.acceptance.runs import OwnRun
 from decmesh.evaluation.cases import EVALUATIONS
-from decmesh.metrics.judging import durations
-from decmesh.metrics.judging.gates import verdict_gate
-from decmesh.metrics.judging.judgement import Status, status_for
-from decmesh.metrics.judging.kinds import Category
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.runner import Sweep
@@ -20,6 +16,10 @@ from decmesh.tolerance.plans.faults import Fault, Plan, Target
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.searches.claim_spaces import claim_space
 from decmesh.tolerance.trials.runner import PlanRunner
+from decmesh.verdict.records.gates import verdict_gate
+from decmesh.verdict.records.judgement import Status, status_for
+from decmesh.verdict.records.kinds import Category
+from decmesh.verdict.rules import durations
 from tests.decmesh.metrics.network import stateful_rules
 from tests.decmesh.tolerance.models import Pool
 

@@ -8,11 +8,12 @@ from msgspec import structs
 
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
-from decmesh.metrics.judging import durations, follow_up_run
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.recording.trajectory import Simulation
 from decmesh.scenario.load import load
 from decmesh.tabular import columns
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
+from decmesh.verdict.repeats import follow_up_run
+from decmesh.verdict.rules import durations
 from tests.decmesh.emulation import needs_extensions
 
 REAL = str(Path(__file__).parents[3] / "deploy/examples/real.toml")

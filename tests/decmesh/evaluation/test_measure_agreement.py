@@ -15,10 +15,6 @@ import pytest
 import decmesh
 from decmesh.acceptance.runs import OwnRun
 from decmesh.evaluation.policy import Reference
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging import durations
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
-from decmesh.metrics.judging.requirements import check_in_process, check_requirements
 from decmesh.metrics.measures.names import names_needing
 from decmesh.metrics.measures.record import Needs
 from decmesh.metrics.network import leaderless
@@ -32,6 +28,10 @@ from decmesh.tolerance.plans.claims import parse_claim
 from decmesh.tolerance.plans.faults import Fault, Plan
 from decmesh.tolerance.searches.claim_spaces import claim_space
 from decmesh.tolerance.trials.trial import Trial
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
+from decmesh.verdict.rules import durations
+from decmesh.verdict.rules.requirements import check_in_process, check_requirements
 from protocol.robot.scenario import ScenarioError
 from tests.decmesh.emulation import needs_emulator, needs_mujoco
 from tests.decmesh.evaluation.test_agreement import GENTLE, PLANS, running

@@ -10,7 +10,6 @@ import pytest
 from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.evaluation.recovery import checkpoints, deviates, run_until_recovered
 from decmesh.evaluation.stance import stance_load
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.rest import first_holder_motion_tick
 from decmesh.recording.trajectory import Simulation, simulated
 from decmesh.sweep.journal import Journal, study_folder
@@ -27,6 +26,7 @@ from decmesh.tolerance.plans.plan_space import PlanSpace, Push
 from decmesh.tolerance.plans.start_times import StartTimes
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.trials.runner import PlanRunner
+from decmesh.verdict.analysis import RunAnalysis
 from plant_server.body.stance import FOOT_COLUMNS, SoleContact, TrunkState
 from tests.decmesh.tolerance.models import Pool
 from tests.decmesh.tolerance.test_two_legs import biped
@@ -101,7 +101,7 @@ def test_a_run_ends_early_only_if_the_rest_of_it_adds_nothing():
     ],
 )
 def test_a_dead_motor_is_not_tested_while_its_plane_rests(settings, rested, tmp_path, monkeypatch):
-    monkeypatch.setattr("decmesh.metrics.judging.durations.TAIL_S", 0.1)
+    monkeypatch.setattr("decmesh.verdict.rules.durations.TAIL_S", 0.1)
     subject = Subject(biped(*settings, "run.duration_s=0.3"), 0.05)
     joints = subject.scenario.joints
     plans = [
@@ -117,7 +117,7 @@ def test_a_dead_motor_is_not_tested_while_its_plane_rests(settings, rested, tmp_
 
 @pytest.mark.parametrize(("kind", "value"), [("motor-off", None), ("sensor", "stuck")])
 def test_the_initial_velocity_does_not_end_the_rest(kind, value, tmp_path, monkeypatch):
-    monkeypatch.setattr("decmesh.metrics.judging.durations.TAIL_S", 0.1)
+    monkeypatch.setattr("decmesh.verdict.rules.durations.TAIL_S", 0.1)
     subject = Subject(biped(UPRIGHT, "run.duration_s=0.3", "body.initial_left_m_s=0.02"), 0.05)
     scenario = subject.scenario
     assert first_holder_motion_tick(simulated(scenario)) < 100

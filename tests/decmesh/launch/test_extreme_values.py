@@ -8,12 +8,12 @@ from math import inf
 import pytest
 
 from decmesh.launch.native.choice import LOOP_AVAILABLE, LOOP_VARIABLE
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.measures.names import names_needing
 from decmesh.metrics.measures.record import Needs
 from decmesh.metrics.measures.table import MEASURES
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
 from module_agent.backend import BACKEND_VARIABLE
 from protocol.robot.scenario import Scenario, ScenarioError
 from tests.decmesh.launch.extreme_robots import extreme_scenario

@@ -94,7 +94,7 @@ def test_python_and_c_agree_and_stay_within_the_forecast(seed, monkeypatch):
 @needs_emulator
 def test_chips_agree_with_host_boards(monkeypatch):
     # Built-in firmware needs no follow-up until its verdict is read, and one would take minutes.
-    monkeypatch.delattr("decmesh.metrics.judging.follow_up_run._Repeats")
+    monkeypatch.delattr("decmesh.verdict.repeats.follow_up_run._Repeats")
     robot, links = random_ring(0)
     faults = random_faults(0, links)
     chips = decmesh.run(robot, set=faults | {"board.*.mcu.clock_mhz": 480}).ticks

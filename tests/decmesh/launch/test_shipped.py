@@ -10,11 +10,11 @@ from typing import Any, NamedTuple
 import numpy as np
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture.chatter import chatter
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import Trajectory, simulated, trajectory
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
 from plant_server.session.record import COMPLETE, FELL, Outcome, TickRecord, last_line
 from plant_server.session.status import ONE_WAY_AFTER_TICKS
 from protocol.robot.events import Sides, Tipping, tag_of

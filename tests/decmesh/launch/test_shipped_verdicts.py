@@ -6,13 +6,13 @@ import numpy as np
 import pytest
 from msgspec.structs import replace
 
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
-from decmesh.metrics.judging.gates import DEFAULT, STRICT
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import EMULATED
 from decmesh.scenario.summaries import SUMMARIES
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
+from decmesh.verdict.records.gates import DEFAULT, STRICT
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.decmesh.emulation import shipped

@@ -11,7 +11,7 @@ from decmesh.cli.election_grid import _total_rows
 from decmesh.live.election_tally import ElectionTally
 from decmesh.live.lifecycle import recorded_source
 from decmesh.live.live_timeline import ElectionTotals
-from decmesh.metrics.analysis import RunAnalysis
+from decmesh.verdict.analysis import RunAnalysis
 from tests.commands import decmesh
 from tests.decmesh import recordings
 from tests.decmesh.live.pages import NEEDS_BROWSER, live_run, served_page

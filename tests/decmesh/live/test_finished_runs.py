@@ -8,7 +8,7 @@ import pytest
 from decmesh.live.finished_runs import HEADLINES, FinishedRuns, outcome_view
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.server import Request
-from decmesh.metrics.analysis import RunAnalysis
+from decmesh.verdict.analysis import RunAnalysis
 from plant_server.session.record import CUT_OFF
 from plant_server.session.termination import RUN_ENDS
 from protocol.robot.events import Departure

@@ -8,9 +8,9 @@ import pytest
 
 from decmesh.live import latest_totals as module
 from decmesh.live.latest_totals import OWN_CLOCKS, latest_totals
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.network.election_latency import election_latency
 from decmesh.text.consensus_rows import agreed_by_rounds
+from decmesh.verdict.analysis import RunAnalysis
 from plant_server.spool import spool as spool_module
 from plant_server.spool.chunks import MAGIC
 from plant_server.spool.spool import SpoolWriter

@@ -9,13 +9,13 @@ from decmesh.live import live_leader_count
 from decmesh.live.live_elections import LiveElections
 from decmesh.live.live_leader_count import LiveLeaderCount
 from decmesh.live.spool_frames import BoardFlags
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.network.leader_count import leader_count
 from decmesh.recording.epochs import epochs
 from decmesh.recording.plant_time import TimeLoss
 from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
 from decmesh.text.leader_rows import leader_lines
+from decmesh.verdict.analysis import RunAnalysis
 from protocol.robot.states import State
 from tests.decmesh.emulation import needs_mujoco
 from tests.decmesh.live.spools import growing_timeline, random_faults

@@ -15,11 +15,11 @@ from decmesh.live.frame_loss import LOOKBACK_TICKS
 from decmesh.live.live_timeline import LiveTimeline
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.recorded_timeline import recorded_routes
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.network.election_latency import election_latency
 from decmesh.plots.drawing import draw_enabled
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import PER_TICK, STATES
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh.live.ranked_latency import ranked
 from tests.decmesh.live.spools import get, growing_timeline
 from tests.decmesh.recordings import read_back

@@ -5,12 +5,12 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture import chatter
 from decmesh.metrics.posture.foot_margin import tipping_ticks
 from decmesh.metrics.posture.indices import samples
 from decmesh.metrics.posture.sole_needed import contact_needed
 from decmesh.tabular import columns
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh.recordings import run
 
 

@@ -8,12 +8,12 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.measures.values import outcome
 from decmesh.recording.trajectory import Simulation, simulated
 from decmesh.scenario.load import load
 from decmesh.studies.study.requirements import row_results
 from decmesh.studies.study.task import StudyTask, run_task
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh.emulation import needs_mujoco
 from tests.decmesh.recordings import read_back
 from tests.decmesh.spools import realtime_spool

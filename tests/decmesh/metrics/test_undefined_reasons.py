@@ -5,8 +5,6 @@ from math import degrees
 
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.repeated_measures import REPEATED_FORMULAS
 from decmesh.metrics.measures.names import measure_names
 from decmesh.metrics.measures.record import Undefined
 from decmesh.metrics.measures.table import MEASURES
@@ -14,6 +12,8 @@ from decmesh.metrics.measures.values import outcome, worse_outcome
 from decmesh.scenario.load import load
 from decmesh.studies.study.requirements import REQUIREMENTS, row_results, undefined_notes
 from decmesh.studies.study.task import FURTHER, StudyTask, failure_row, run_task
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.repeats.repeated_measures import REPEATED_FORMULAS
 from tests.decmesh import recordings
 
 PUSH = 'event=[{at_s=0.01, do="push", segment="trunk", force_n=3000, duration_s=0.3}]'

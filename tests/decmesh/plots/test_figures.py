@@ -168,7 +168,7 @@ def test_spans_cover_the_set_flags(flags: str, expected: list[tuple[int, int]]) 
 @pytest.mark.slow
 def test_metrics_do_not_import_matplotlib_and_figures_do_not_import_pyplot() -> None:
     code = (
-        "import sys, decmesh.metrics.posture.indices, decmesh.metrics.summary;"
+        "import sys, decmesh.metrics.posture.indices, decmesh.verdict.summary;"
         "import decmesh.text.table_ii;"
         "assert 'matplotlib' not in sys.modules;"
         "import decmesh.plots.figures; assert 'matplotlib.pyplot' not in sys.modules"

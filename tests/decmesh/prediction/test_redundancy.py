@@ -7,9 +7,6 @@ import pytest
 
 import decmesh
 from decmesh.check.text.redundancy_text import redundancy_warnings
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
-from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.network.redundancy import lost_redundancy
 from decmesh.prediction.loop.cuts import cut_loops, cut_stability
 from decmesh.prediction.network.rounds import rounds_after_fault
@@ -21,6 +18,9 @@ from decmesh.scenario.reading import read_scenario
 from decmesh.scenario.writing import toml
 from decmesh.tolerance.plans.faults import Impairment, Plan
 from decmesh.tolerance.plans.subject import Subject
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
+from decmesh.verdict.records.judgement import Status
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.states import State
 from tests.decmesh.metrics.network.failure_text import described

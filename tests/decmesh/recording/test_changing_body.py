@@ -6,7 +6,6 @@ import numpy as np
 import pytest
 
 from decmesh.launch.twin import Twin
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture.indices import samples
 from decmesh.metrics.posture.sole_needed import contact_needed
 from decmesh.recording.changing_body import bodies, measure_body
@@ -14,6 +13,7 @@ from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
 from decmesh.tabular.columns import Floats
+from decmesh.verdict.analysis import RunAnalysis
 
 ON, OFF = 100, 200
 EVENTS = (

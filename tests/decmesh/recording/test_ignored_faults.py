@@ -3,7 +3,6 @@
 import pytest
 
 from decmesh.launch.twin import Twin
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording import recorded_roster
 from decmesh.recording.chunk import chunked
 from decmesh.recording.ignored_faults import IgnoredFault, ReceiptCheck
@@ -12,6 +11,7 @@ from decmesh.recording.source import RecordSource
 from decmesh.recording.time_range import ALL_TICKS, TimeRange
 from decmesh.scenario.load import load
 from decmesh.scenario.messages.fault_notes import unchecked_fault_notes
+from decmesh.verdict.analysis import RunAnalysis
 from plant_server.session import plant
 from plant_server.session.roster import Roster
 from plant_server.spool.facts import facts

@@ -6,11 +6,11 @@ from random import Random
 import pytest
 from mcap.reader import make_reader
 
-from decmesh.metrics.judging.follow_up import stored_judging
 from decmesh.recording.mcap import writer
 from decmesh.recording.mcap.records import Opcode
 from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
+from decmesh.verdict.records.follow_up import stored_judging
 from plant_server.spool import spool as spool_module
 from tests.commands import decmesh
 from tests.decmesh.cli.recordings import invoke, truncate, write_spool_file

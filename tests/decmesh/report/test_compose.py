@@ -10,7 +10,6 @@ import pytest
 from decmesh.failure import FailedError
 from decmesh.launch import run as runs
 from decmesh.launch.processes import SPOOL, LaunchWatch
-from decmesh.metrics import results
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
@@ -24,6 +23,7 @@ from decmesh.report.sections.motion_and_elections import one_epoch, performance
 from decmesh.report.sections.run_table import NO_WALL_TIME
 from decmesh.scenario.load import load
 from decmesh.user_files.kept_files import keeping_files
+from decmesh.verdict import results
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.decmesh.cli.recordings import invoke

@@ -6,11 +6,11 @@ import pytest
 from matplotlib.figure import Figure
 
 from decmesh.live.recorded_leaders import RecordedLeaders
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.event_timeline import SpanKind
 from decmesh.report.charts.leader_rows import _label_lengths, leader_marks
 from decmesh.report.charts.strips import Strips, limits, strips
 from decmesh.report.charts.timeline import SPAN_STYLES
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh.recordings import read_back
 from tests.decmesh.spools import native_spool
 

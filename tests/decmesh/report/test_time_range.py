@@ -8,12 +8,12 @@ import pytest
 
 from decmesh import load
 from decmesh.live.recorded_run import RecordedRun
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.leaderless_text import final_stretches
 from decmesh.plots.figures import encode_figure
 from decmesh.recording.time_range import EXCERPT, TimeRange
 from decmesh.report.compose import compose
 from decmesh.report.runs import analyse_recording, read_runs
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.rules.leaderless_text import final_stretches
 from protocol.robot.events import BoardFault
 from protocol.robot.states import FaultCode
 from tests.commands import decmesh

@@ -3,10 +3,10 @@
 import pytest
 
 import decmesh
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.bus_forecast import bus_forecast
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
 from protocol.robot.scenario import ScenarioError
 
 AUTO = "election.rounds=auto"

@@ -4,9 +4,9 @@ from math import degrees
 
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenarios.hysteresis import MARGIN, Hysteresis
+from decmesh.verdict.analysis import RunAnalysis
 from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.election.epochs import Election, Gossip, ReceivedGossip
 from protocol.robot.structure import in_line

@@ -6,13 +6,13 @@ from random import Random
 import pytest
 
 import decmesh
-from decmesh.metrics.judging.planned_events import planned_range
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.continuation import continuation
 from decmesh.recording.schedule import _effect, _simulated_effects
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.execution_order import execution_ticks, named_executions
 from decmesh.scenario.load import load
+from decmesh.verdict.rules.planned_events import planned_range
 from protocol.robot.events import Admission, Command, Plug, Scheduled, Unplug
 from protocol.robot.link_stack import timed_fault
 

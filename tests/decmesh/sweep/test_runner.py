@@ -6,12 +6,12 @@ import weakref
 import pytest
 
 from decmesh.launch.twin import gc_disabled
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.studies.interpretations.run import FITS, QUICK, cases
 from decmesh.sweep.journal import JOURNAL
 from decmesh.sweep.runner import _run_case, journal_key
+from decmesh.verdict.analysis import RunAnalysis
 from tests.commands import decmesh
 
 COARSE = ("--set", "run.tick_ms=5", "--set", "run.substeps=auto")

@@ -2,8 +2,8 @@
 
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.text.fault_rows import recoveries
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh.recordings import read_back
 from tests.decmesh.spools import native_spool
 

@@ -3,11 +3,11 @@
 import pytest
 from rich.console import Console
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.report.opening import opening
 from decmesh.report.runs import analyse_recording
 from decmesh.text.fault_rows import SHOWN_MAX
 from decmesh.text.overview import overview
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh import recordings
 
 WAITED = "wait for an election 50 ms, agreeing election 2 ms"

@@ -2,8 +2,6 @@ from copy import deepcopy
 
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.summary import Summary
 from decmesh.text.table_ii import (
     DIFFERS_FROM_PAPER,
     FITTED,
@@ -18,6 +16,8 @@ from decmesh.text.table_ii import (
     performance_table,
     text,
 )
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.summary import Summary
 from tests.decmesh import recordings
 from tests.docs.documents import ROOT
 

@@ -4,10 +4,10 @@ from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.evaluation.policy import Policy, Reference, Stage
 from decmesh.evaluation.repeat_case import RepeatCase
-from decmesh.metrics.judging.judgement import Reason
-from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.tolerance.trials.budget import drive
 from decmesh.tolerance.trials.trial import TrialResult
+from decmesh.verdict.records.judgement import Reason
+from decmesh.verdict.records.kinds import RunVerdict
 
 PASSED = TrialResult(complete=True, problems=())
 FAILED = TrialResult(complete=False, problems=(Reason.of(RunVerdict("fall", "the body fell")),))

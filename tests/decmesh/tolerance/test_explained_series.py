@@ -4,13 +4,13 @@ from collections.abc import Callable
 
 import pytest
 
-from decmesh.metrics.judging.judgement import Status
 from decmesh.scenario.reading import read_scenario
 from decmesh.tolerance.explanation.factors import Factors, Selection
 from decmesh.tolerance.explanation.failed_run import from_file
 from decmesh.tolerance.explanation.outcome import Failure, Outcome
 from decmesh.tolerance.explanation.search import CauseSearch
 from decmesh.tolerance.explanation.text import SHORTER_FAULTS, Explanation
+from decmesh.verdict.records.judgement import Status
 
 FALL = Failure("fall")
 VIOLATION = Failure(None, "recovery_ms <= 100")

@@ -9,14 +9,14 @@ from typing import Any
 import pytest
 
 import decmesh
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.judgement import Status
 from decmesh.recording.reading import read_recording
 from decmesh.scenario.reading import read_scenario
 from decmesh.tolerance.explanation.factors import Factor, Selection
 from decmesh.tolerance.explanation.failed_run import from_file, from_recording
 from decmesh.tolerance.explanation.outcome import Failure, Outcome
 from decmesh.tolerance.explanation.search import CauseSearch
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.judgement import Status
 from module_agent.assembly import SANDBOXED
 
 FALL = Failure("fall")

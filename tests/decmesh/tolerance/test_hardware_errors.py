@@ -7,12 +7,12 @@ from random import Random
 import pytest
 
 import decmesh
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.reading import read_recording
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario
 from decmesh.tolerance.explanation.factors import Factors
 from decmesh.tolerance.explanation.failed_run import from_file, from_recording
+from decmesh.verdict.analysis import RunAnalysis
 from module_agent.assembly import SANDBOXED
 
 ERRORS = """

@@ -10,7 +10,6 @@ import pytest
 
 import decmesh
 from decmesh.evaluation.cases import EVALUATIONS
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.messages.suggested_table import table_text
@@ -22,6 +21,7 @@ from decmesh.tolerance.plans.options import StressOptions
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.trials.runner import PlanRunner
 from decmesh.tolerance.views.result_text import unplug_cells
+from decmesh.verdict.analysis import RunAnalysis
 from tests import commands
 from tests.decmesh.tolerance.models import Pool
 

@@ -8,9 +8,6 @@ import pytest
 import decmesh
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.failure import FailedError
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.judgement import Reason
-from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of
@@ -25,6 +22,9 @@ from decmesh.tolerance.searches.claim_spaces import claim_space
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.views import result_text
 from decmesh.tolerance.views.page import stress_page
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.judgement import Reason
+from decmesh.verdict.records.kinds import RunVerdict
 from protocol.robot.events import boards_of
 from tests.decmesh.tolerance.examples import TABLE, failing_row, passing_row, result
 from tests.decmesh.tolerance.models import problems_of

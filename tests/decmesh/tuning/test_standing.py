@@ -3,9 +3,9 @@
 import pytest
 
 from decmesh.cli.tuning import Verdicts
-from decmesh.metrics.judging.custom_repeat import call_again
 from decmesh.scenario.load import load
 from decmesh.tuning.standing import Verification
+from decmesh.verdict.repeats.custom_repeat import call_again
 from tests.decmesh.studies.study.test_row_judgement import (
     DEAD_AT_REST,
     IGNORED_PLUG,

@@ -24,11 +24,11 @@ from decmesh.generated_tests.control.robot import Robot
 from decmesh.generated_tests.control.steps import Step, Theme, timeline, whole_ticks_s
 from decmesh.generated_tests.plan import GeneratedFile, Omission, Settings
 from decmesh.generated_tests.promises import TORQUE_STEP, promised
-from decmesh.metrics.judging.allow_lists import WITHOUT_FOLLOW_UP
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
-from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.schema.units import Table
+from decmesh.verdict.records.allow_lists import WITHOUT_FOLLOW_UP
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
+from decmesh.verdict.records.gates import verdict_gate
 
 SIZES = (1.0, 0.7, 0.5, 0.35, 0.25, 0.18, 0.12, 0.06)
 SHRINKING = (0.7, 0.5, 0.25)

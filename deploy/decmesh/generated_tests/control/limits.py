@@ -18,10 +18,10 @@ from decmesh.generated_tests.promises import (
     WHOLE_RUN,
     kept_promises,
 )
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture.indices import controlled_variables
 from decmesh.metrics.posture.lost_posture import FAR_RAD
 from decmesh.scenario.joint_terms import JointMeasure
+from decmesh.verdict.analysis import RunAnalysis
 
 ENERGY_FACTOR = 2.5
 ENERGY_OF_MGH, ENERGY_OF_MGH_IN_BOW = 0.005, 0.015

@@ -12,13 +12,13 @@ from decmesh.generated_tests.control.steps import (
     wait,
 )
 from decmesh.generated_tests.plan import OPTIONAL, Omission, Settings
-from decmesh.metrics.judging.allow_lists import (
+from decmesh.metrics.posture.settling import is_noisy
+from decmesh.verdict.records.allow_lists import (
     LARGE,
     OF_LONG_SOLE,
     OF_NOISE,
     OF_STATIC_ERROR,
 )
-from decmesh.metrics.posture.settling import is_noisy
 
 RANGE_DEG = {"body-sway": 3.0, "joint-angle": 35.0, "link-orientation": 65.0}
 SLOW_DEG_S = 8.0

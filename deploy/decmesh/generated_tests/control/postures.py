@@ -7,7 +7,7 @@ from decmesh.generated_tests.control.calibration import Calibration
 from decmesh.generated_tests.control.limits import HANGING_DEG
 from decmesh.generated_tests.control.robot import Posture, Robot, angle_deg
 from decmesh.generated_tests.control.steps import Theme, wait
-from decmesh.metrics.judging.allow_lists import LARGE
+from decmesh.verdict.records.allow_lists import LARGE
 
 SETTLING_S, SETTLING_S_PER_BOARD = 20.0, 2.0
 BOW_DEG = {"body-sway": 0.0, "joint-angle": -20.0, "link-orientation": 40.0}

@@ -5,10 +5,10 @@ from typing import Any, NamedTuple, Self
 
 from decmesh.generated_tests.control.robot import Posture, Robot, angle_deg
 from decmesh.generated_tests.plan import Events, Settings
-from decmesh.metrics.judging.allow_lists import LENIENT
-from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.scenario.schema.units import Table, duration
 from decmesh.scenario.ticks import ticks_for
+from decmesh.verdict.records.allow_lists import LENIENT
+from decmesh.verdict.records.kinds import VerdictKind
 
 TURN = "turn_deg"
 """Stands for `reference_deg` in a step, and counts from the reference of the test's posture."""

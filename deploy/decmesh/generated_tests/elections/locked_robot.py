@@ -18,13 +18,13 @@ from decmesh.generated_tests.elections.network import Network
 from decmesh.generated_tests.elections.schedules import Fault, Step
 from decmesh.generated_tests.plan import BASE, Events, GeneratedFile, Limit, Settings
 from decmesh.generated_tests.subject import cleared, with_fixed_foot
-from decmesh.metrics.judging.allow_lists import OF_ELECTION_FAULTS, OF_LOCKED_BODY
-from decmesh.metrics.judging.durations import FOLLOW_UP_S
-from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.metrics.measures.values import LONGEST_GAP, LONGEST_OVERLAP
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.requirements import upper_limits
 from decmesh.scenario.schema.units import Table, duration
+from decmesh.verdict.records.allow_lists import OF_ELECTION_FAULTS, OF_LOCKED_BODY
+from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.rules.durations import FOLLOW_UP_S
 from protocol.robot.scenario import Scenario
 
 WAIT_EPOCHS, WAIT_EPOCHS_MIN = 60, 30

@@ -24,11 +24,11 @@ from decmesh.generated_tests.elections.schedules import (
 )
 from decmesh.generated_tests.plan import OPTIONAL, GeneratedFile, Omission, Plan, Settings
 from decmesh.generated_tests.subject import spread
-from decmesh.metrics.judging.custom_repeat import HUNG, call_again, trial_timeout_s
-from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.scenario.chain.expansion import is_chain
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.schema.units import Table, duration
+from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.repeats.custom_repeat import HUNG, call_again, trial_timeout_s
 from protocol.robot.scenario import Scenario
 
 ALL_TESTS = "the election tests"

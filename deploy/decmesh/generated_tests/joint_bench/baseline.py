@@ -22,10 +22,10 @@ from decmesh.generated_tests.joint_bench.motion_relations import WRAP_TICKS
 from decmesh.generated_tests.joint_bench.script import Script
 from decmesh.generated_tests.plan import BASE, OPTIONAL, GeneratedFile, Limit, Settings
 from decmesh.generated_tests.promises import promised
-from decmesh.metrics.judging.allow_lists import OF_BASELINE
 from decmesh.metrics.measures.mismatch import LOAD_SHARE, MISMATCH
 from decmesh.scenario.joint_terms import exact_number
 from decmesh.scenario.schema.units import Table
+from decmesh.verdict.records.allow_lists import OF_BASELINE
 
 SPRING = 1.2
 """Times m g h."""

@@ -15,10 +15,10 @@ from decmesh.generated_tests.control.robot import Robot
 from decmesh.generated_tests.control.steps import rounded
 from decmesh.generated_tests.plan import BASE, GeneratedFile, Settings
 from decmesh.generated_tests.subject import with_fixed_foot
-from decmesh.metrics.judging.allow_lists import OF_BENCH
 from decmesh.metrics.posture.carried_load import carried_load
 from decmesh.scenario.chain.timing import written_out
 from decmesh.scenario.schema.units import Table
+from decmesh.verdict.records.allow_lists import OF_BENCH
 
 BEND_DEG, STEP_DEG_MAX, HALF_TURN_DEG = 6.0, 3.0, 180.0
 LEAN_DEG = {"body-sway": 4.0, "joint-angle": 15.0, "link-orientation": 20.0}

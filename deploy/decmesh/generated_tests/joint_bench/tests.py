@@ -19,11 +19,11 @@ from decmesh.generated_tests.joint_bench.fixture import Fixture
 from decmesh.generated_tests.joint_bench.script import Script
 from decmesh.generated_tests.plan import GeneratedFile, Omission, Settings
 from decmesh.generated_tests.promises import kept_promises
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.custom_repeat import call_again
 from decmesh.metrics.measures.joints import joint_reading
 from decmesh.metrics.measures.record import value_of
 from decmesh.scenario.requirements import parse_requirement
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.repeats.custom_repeat import call_again
 from protocol.robot.scenario import BoardSettings, ScenarioError
 
 JOINTS_MAX = 3

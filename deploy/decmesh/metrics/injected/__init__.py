@@ -13,6 +13,6 @@ and `boots` of boards. Each type below is derived from them, and answers one que
 Three types outside the list wrap or draw a `Fault`:
 
     Suspect         Under which conditions can it fail an election? (`metrics.network`)
-    OpenFault       How long must a run be to show its outcome? (`metrics.judging`)
+    OpenFault       How long must a run be to show its outcome? (`verdict.rules`)
     Span            In which lane of the report does it lie? Partitions have spans too.
 """

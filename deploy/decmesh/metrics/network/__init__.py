@@ -12,5 +12,6 @@ The path from the frames to the verdict on failed elections:
       custom_election_causes   The same decision for custom code.
       poor_links               Lasting loss and delay cannot excuse most elections.
       lasting_links            The link conditions that remain without the events.
-    judging/election_verdict   Decides whether the failures fail the run.
+    verdict/rules/
+      election_verdict         Decides whether the failures fail the run.
 """

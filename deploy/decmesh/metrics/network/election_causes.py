@@ -5,7 +5,7 @@ failures are excused if a fault touched each (`touched_elections`), unless the s
 faults too. A cut, an outage or the change of a module also touches the following epoch. A board
 that joins first has to fill its delay line, so its epoch follows that.
 Under any protocol, `poor_links` cannot excuse most elections.
-Here a formula judges the settings. Where a run has one, `judging/election_repeat` overrules it.
+Here a formula judges the settings. Where a run has one, `election_repeat` overrules it.
 
 For the wording, each failed election is attributed to the first group that has a fault during it.
 In groups 1 and 4, a link fault must have hit a vote that the election needed (`lost_votes`).

@@ -5,7 +5,7 @@ an event of the first epoch that never ends. Other events do not, nor does a dea
 works. The failures that these or other faults touch are left out, as are those before a heal. The
 rest must outnumber the correct elections at 95 % confidence: 5 of 5, 15 of 20, or 59 of 100.
 
-A further fault must not let a failing network pass, so `judging/links_repeat` also applies the rule
+A further fault must not let a failing network pass, so `links_repeat` also applies the rule
 to a repeat without events.
 
 The trials of `stress` and of claims ask whether the robot stands, and do not apply this rule.

@@ -8,7 +8,6 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import MaxNLocator
 
-from decmesh.metrics.judging.first_mismatch import ALREADY, limited_joint, mismatch_tick
 from decmesh.metrics.measures.mismatch import compared_torques
 from decmesh.plots.drawing import INK, SEGMENT_COLOURS, time_limits_s
 from decmesh.plots.legends import add_legend
@@ -17,6 +16,7 @@ from decmesh.plots.signal_steps import Steps, signal_steps
 from decmesh.report.charts import strips
 from decmesh.report.charts.signals import LEGEND_ROW_IN, Style, value_limits
 from decmesh.report.runs import ReportedRun
+from decmesh.verdict.rules.first_mismatch import ALREADY, limited_joint, mismatch_tick
 
 PANEL_IN = 1.1
 LAW: Style = {"color": SEGMENT_COLOURS[0], "linewidth": 0.9}

@@ -3,13 +3,13 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from decmesh.metrics.judging.leaderless_text import final_stretches
-from decmesh.metrics.judging.verdict_text import main_reason
 from decmesh.report.comparison.differences import Trait, differences
 from decmesh.report.comparison.measures import measure_rows, notes_on
 from decmesh.report.comparison.remark import remark
 from decmesh.report.page import Comparison, PageTable
 from decmesh.report.runs import ReportedRun
+from decmesh.verdict.rules.leaderless_text import final_stretches
+from decmesh.verdict.rules.verdict_text import main_reason
 from protocol.process.streams import one_line
 
 SHOWN_MAX = 15

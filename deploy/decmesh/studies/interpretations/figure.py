@@ -13,7 +13,6 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import FuncFormatter, LogLocator, NullFormatter
 
-from decmesh.metrics.summary import Summary
 from decmesh.plots.drawing import INK, PALE, SEGMENT_COLOURS
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
@@ -21,6 +20,7 @@ from decmesh.studies.figure_files import set_caption
 from decmesh.studies.interpretations.run import InterpretationResult
 from decmesh.studies.interpretations.score import ENERGIES, FIGURES, SHAPE
 from decmesh.text.table_ii import PAPER
+from decmesh.verdict.summary import Summary
 from plant_server.session.record import COMPLETE
 
 ROW_IN, ABOVE_IN, BELOW_IN = 0.17, 0.5, 0.36

@@ -14,8 +14,8 @@ from collections.abc import Iterator
 from math import inf, log10
 from typing import NamedTuple
 
-from decmesh.metrics.summary import Summary
 from decmesh.text.table_ii import FITTED_KEYS, OVERSHOOT, PAPER, PATH_ROWS, margin
+from decmesh.verdict.summary import Summary
 from plant_server.session.record import COMPLETE
 
 NO_OVERSHOOT_DEG = 0.05

@@ -16,7 +16,6 @@ import numpy as np
 
 from decmesh.metrics.posture.com_path import CM_PER_M, measure_path
 from decmesh.metrics.posture.indices import SAMPLES_PER_S, indices, variables_of
-from decmesh.metrics.summary import Summary
 from decmesh.recording.posture import com_m
 from decmesh.studies.interpretations.batch_simulation import (
     FALLEN_RAD,
@@ -27,6 +26,7 @@ from decmesh.studies.interpretations.batch_simulation import (
 from decmesh.studies.interpretations.catalogue import INITIAL_GUESSES, Interpretation, Values
 from decmesh.studies.interpretations.score import Score, score
 from decmesh.tabular.columns import Floats
+from decmesh.verdict.summary import Summary
 from plant_server.session.record import COMPLETE, FELL
 from protocol.robot.scenario import Scenario
 

@@ -16,7 +16,6 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture.indices import SAMPLES_PER_S
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, simulated
@@ -36,6 +35,7 @@ from decmesh.studies.posture.step_response import StepResponse, step_response
 from decmesh.studies.run_status import RunStatus
 from decmesh.tabular.columns import Floats
 from decmesh.tabular.csv_file import write_csv_records
+from decmesh.verdict.analysis import RunAnalysis
 from plant_server.session.record import COMPLETE
 from protocol.robot.scenario import ScenarioError
 

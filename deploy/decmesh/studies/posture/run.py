@@ -15,8 +15,6 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging import gates
 from decmesh.metrics.posture.indices import SAMPLES_PER_S
 from decmesh.recording.changing_body import measure_body
 from decmesh.recording.posture import com_m
@@ -40,6 +38,8 @@ from decmesh.studies.posture.sway import Sway, path_m, sway
 from decmesh.studies.run_status import RunStatus, status_of
 from decmesh.studies.study.design import DesignError, check_run_count
 from decmesh.tabular.csv_file import write_csv_records
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records import gates
 from plant_server.session.record import COMPLETE
 from protocol.robot.scenario import Scenario, ScenarioError
 

@@ -21,7 +21,6 @@ from matplotlib.backends.backend_agg import RendererAgg
 from matplotlib.figure import Figure
 from matplotlib.text import Text
 
-from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.measures.names import measure_of
 from decmesh.metrics.measures.record import Kind
 from decmesh.plots.axis_labels import PERCENT, measure_label
@@ -51,6 +50,7 @@ from decmesh.studies.study.requirements import results_in
 from decmesh.studies.study.table import LOWER_BOUND, MISSED_OUTAGE, marks
 from decmesh.studies.study.task import Row
 from decmesh.tabular.confidence import interval_name
+from decmesh.verdict.records.requirement_result import RequirementResult
 from plant_server.session.record import FELL
 from protocol.counts import counted
 

@@ -25,11 +25,6 @@ from typing import Any, NamedTuple
 import numpy as np
 import scipy  # Submodules load on first use; most studies optimise nothing.
 
-from decmesh.metrics.judging import gates
-from decmesh.metrics.judging.judgement import Status
-from decmesh.metrics.judging.kinds import Category
-from decmesh.metrics.judging.requirement_result import RequirementResult
-from decmesh.metrics.judging.requirements import violations
 from decmesh.metrics.measures.names import covered_by, measure_of, with_side
 from decmesh.metrics.measures.record import Percentile
 from decmesh.metrics.posture.indices import split_side
@@ -45,6 +40,11 @@ from decmesh.studies.study.requirements import (
 )
 from decmesh.studies.study.row_judgement import STATUS, row_gate, row_judgement
 from decmesh.studies.study.task import Row
+from decmesh.verdict.records import gates
+from decmesh.verdict.records.judgement import Status
+from decmesh.verdict.records.kinds import Category
+from decmesh.verdict.records.requirement_result import RequirementResult
+from decmesh.verdict.rules.requirements import violations
 from plant_server.session.record import COMPLETE
 
 CANDIDATES_PER_KEY = 5

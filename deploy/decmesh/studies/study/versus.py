@@ -19,7 +19,6 @@ from math import isfinite
 from statistics import fmean
 from typing import Any, NamedTuple
 
-from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.measures.names import measure_of
 from decmesh.studies.study.design import Versus
 from decmesh.studies.study.groups import is_lower_bound, is_valid
@@ -29,6 +28,7 @@ from decmesh.studies.study.repeats import SEED, is_repeat, runs_by_point
 from decmesh.studies.study.row_judgement import FELL_LATER, STATUS, count_with
 from decmesh.studies.study.task import Row
 from decmesh.tabular.confidence import CONFIDENCE, MEAN_SAMPLES_MIN, mean_bounds
+from decmesh.verdict.records.judgement import Status
 from plant_server.session.record import FELL
 from protocol.counts import counted
 

@@ -15,14 +15,14 @@ from collections.abc import Callable
 from functools import partial
 from typing import NamedTuple
 
-from decmesh.metrics.judging.durations import lasting_end
-from decmesh.metrics.judging.kinds import VerdictKind
-from decmesh.metrics.judging.leader_violations import limits_leaders
 from decmesh.tolerance.explanation.factors import Selection
 from decmesh.tolerance.explanation.failed_run import FailedRun
 from decmesh.tolerance.explanation.hardware_errors import OVERRUN
 from decmesh.tolerance.explanation.outcome import Failure, Outcome
 from decmesh.tolerance.explanation.search import CauseSearch
+from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.rules.durations import lasting_end
+from decmesh.verdict.rules.leader_violations import limits_leaders
 
 FAULTS_MAX = 20
 """The most events, and the most series of overruns, that get the full search."""

@@ -4,14 +4,14 @@ from collections.abc import Iterable
 from typing import NamedTuple, Self
 
 from decmesh.evaluation.judged_run import JudgedRun, Numbers
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up import FollowUp
-from decmesh.metrics.judging.gates import verdict_gate
-from decmesh.metrics.judging.judgement import Reason, Status, status_for
-from decmesh.metrics.judging.kinds import Category, VerdictKind
-from decmesh.metrics.judging.leaderless_text import reported
-from decmesh.metrics.judging.limp_fall import Fall, fall_of
 from decmesh.metrics.network.leaderless import Leaderless
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.follow_up import FollowUp
+from decmesh.verdict.records.gates import verdict_gate
+from decmesh.verdict.records.judgement import Reason, Status, status_for
+from decmesh.verdict.records.kinds import Category, VerdictKind
+from decmesh.verdict.repeats.limp_fall import Fall, fall_of
+from decmesh.verdict.rules.leaderless_text import reported
 
 
 def outcome_values(analysis: RunAnalysis) -> Numbers:

@@ -4,12 +4,12 @@ from collections.abc import Iterator
 from itertools import filterfalse
 from typing import Any, NamedTuple
 
-from decmesh.metrics.judging.judgement import Status
 from decmesh.prediction.redundancy import Suggestion, pasted_lines, suggest_spare_links
 from decmesh.scenario.messages.remedies import extends_line
 from decmesh.tolerance.explanation.factors import LINK_FAULTS, Factor, link_values
 from decmesh.tolerance.explanation.failed_run import FailedRun
 from decmesh.tolerance.explanation.search import CauseSearch
+from decmesh.verdict.records.judgement import Status
 
 
 class SpareCables(NamedTuple):

@@ -15,7 +15,9 @@ from typing import NamedTuple
 
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.isolation.scratch_folder import changed_in_copy
-from decmesh.metrics.judging.custom_repeat import (
+from decmesh.recording.trajectory import Trajectory, simulated
+from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.repeats.custom_repeat import (
     Folder,
     NoCopyError,
     call_again,
@@ -23,9 +25,7 @@ from decmesh.metrics.judging.custom_repeat import (
     reproduction_timeout_s,
     trial_timeout_s,
 )
-from decmesh.metrics.judging.kinds import VerdictKind
-from decmesh.metrics.judging.repeatability import Reproduction
-from decmesh.recording.trajectory import Trajectory, simulated
+from decmesh.verdict.repeats.repeatability import Reproduction
 from protocol.process.line_process import START_FOLDER
 from protocol.robot.scenario import Scenario
 

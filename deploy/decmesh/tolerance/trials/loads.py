@@ -8,9 +8,9 @@ from math import isfinite
 from typing import NamedTuple
 
 from decmesh.evaluation.policy import Stage
-from decmesh.metrics.judging.durations import Length
-from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.scenario.requirements import parse_requirement
+from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.rules.durations import Length
 
 SOLE = "sole"
 """The name of the sole's limit. With two legs, it stands for all limits of `stance_load`."""

@@ -3,12 +3,12 @@
 from collections.abc import Sequence
 from math import floor
 
-from decmesh.metrics.judging.leaderless_text import run_count_text, with_advice
 from decmesh.tolerance.plans.claims import HEALING_S, KINDS, Unit
 from decmesh.tolerance.searches.loss import CONFIDENCE, FAILURE_PROBABILITY
 from decmesh.tolerance.searches.results import ClaimResult, StressResult
 from decmesh.tolerance.trials.loads import SOLE, STANCE
 from decmesh.tolerance.views.result_text import duration, failure_kinds, percent
+from decmesh.verdict.rules.leaderless_text import run_count_text, with_advice
 from protocol.counts import counted
 
 SYMBOLS: dict[Unit, str] = {

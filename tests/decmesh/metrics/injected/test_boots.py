@@ -10,7 +10,6 @@ from rich.console import Console
 
 from decmesh.launch.status import render_status
 from decmesh.live.event_views import EventViews
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.event_timeline import SpanKind, timeline
 from decmesh.metrics.injected.fault_log import faults_in_range, listed_faults
 from decmesh.metrics.injected.history import fault_history
@@ -20,6 +19,7 @@ from decmesh.scenario.load import load
 from decmesh.text.fault_rows import fault_entries
 from decmesh.text.leader_rows import run_leader_lines
 from decmesh.text.overview import overview
+from decmesh.verdict.analysis import RunAnalysis
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import Admission, Departure, Plug, Unplug
 from tests.decmesh.recordings import run

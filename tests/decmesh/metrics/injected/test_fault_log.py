@@ -7,10 +7,10 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.faults import FaultKind
 from decmesh.metrics.injected.lost_events import event_warnings
 from decmesh.metrics.injected.obstacles import INCIDENTAL, MASKS, Obstacle
+from decmesh.verdict.analysis import RunAnalysis
 
 CUT = {"do": "cut", "link": "knee-hip"}
 LOSS = {"do": "loss", "link": "knee-hip", "loss": 0.5}

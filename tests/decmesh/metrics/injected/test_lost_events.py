@@ -7,11 +7,11 @@ import pytest
 from msgspec import structs
 
 from decmesh.cli.check import check
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.lost_events import event_warnings, ignored_events
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
+from decmesh.verdict.analysis import RunAnalysis
 from protocol.robot.body_changes import Load
 from protocol.robot.events import Admission, Departure, Plug, Unplug
 from protocol.robot.scenario import ScenarioEvent

@@ -8,13 +8,13 @@ from dataclasses import replace
 import pytest
 from rich.console import Console
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.event_timeline import timeline
 from decmesh.metrics.injected.fault_log import FaultLog, faults_in_range
 from decmesh.metrics.injected.merged_faults import merged_faults
 from decmesh.report.opening import opening
 from decmesh.report.runs import analyse_recording
 from decmesh.text.overview import overview
+from decmesh.verdict.analysis import RunAnalysis
 from protocol.robot.events import LinkChange, LinkRepair
 from tests.decmesh.recordings import recording, run
 

@@ -1,6 +1,6 @@
 """All that the analysis of failed elections has found, as one text to search."""
 
-from decmesh.metrics.judging.kinds import clauses
+from decmesh.verdict.records.kinds import clauses
 
 
 def described(failures):

@@ -4,7 +4,6 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.measures.table import MEASURES
 from decmesh.metrics.measures.values import lower_bounds
 from decmesh.metrics.network.election_columns import election_columns
@@ -15,6 +14,7 @@ from decmesh.recording.reading import read_recording
 from decmesh.recording.time_range import TimeRange
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh import recordings
 
 SHORT = "run.duration_s=0.5"

@@ -3,7 +3,6 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.network.latency import (
     between_ns,
     decisions_ns,
@@ -16,6 +15,7 @@ from decmesh.metrics.network.latency import (
 from decmesh.metrics.network.plugs import plug_timings
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import Trajectory
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh import recordings
 from tests.decmesh.recordings import recording, run
 

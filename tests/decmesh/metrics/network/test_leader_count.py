@@ -6,13 +6,13 @@ from random import Random
 import pytest
 
 import decmesh
-from decmesh.metrics.judging.follow_up import FollowUp
-from decmesh.metrics.judging.late_elections import with_final_stretches
 from decmesh.metrics.network.leader_count import LeaderCount, Stretch, Stretches, leader_count
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording import trajectory
 from decmesh.recording.epochs import epochs
 from decmesh.scenario.load import load
+from decmesh.verdict.records.follow_up import FollowUp
+from decmesh.verdict.rules.late_elections import with_final_stretches
 from protocol.robot.states import DRIVING
 from tests import commands
 

@@ -5,9 +5,9 @@ from random import Random
 
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.text.fault_rows import fault_entries
+from decmesh.verdict.analysis import RunAnalysis
 from tests.commands import decmesh
 from tests.decmesh.recordings import run
 

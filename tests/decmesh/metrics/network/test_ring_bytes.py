@@ -6,12 +6,12 @@ from statistics import fmean
 import pytest
 
 import decmesh as api
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.frame_log import link_frames
 from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
 from tests.commands import decmesh
 from tests.decmesh.spools import realtime_spool, run_to_spool
 

@@ -3,10 +3,10 @@
 import numpy as np
 import pytest
 
-from decmesh.metrics.judging.election_verdict import open_series
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
+from decmesh.verdict.rules.election_verdict import open_series
 from tests.commands import decmesh as command
 from tests.decmesh.metrics.network.failure_text import described
 from tests.decmesh.studies.without_figures import without_figures

@@ -7,14 +7,14 @@ import pytest
 
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.election_verdict import drift_reason, unexcused_elections
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
-from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.metrics.network.timer_forecast import TimerForecast
 from decmesh.scenario.load import load
 from decmesh.tolerance.explanation.hardware_errors import HardwareErrors
 from decmesh.tolerance.plans.start_times import round_starts
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
+from decmesh.verdict.records.gates import verdict_gate
+from decmesh.verdict.rules.election_verdict import drift_reason, unexcused_elections
 from tests.decmesh import recordings
 from tests.decmesh.metrics.network.failure_text import described
 

@@ -8,11 +8,11 @@ from random import Random
 import pytest
 
 import decmesh
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.network.timer_forecast import TimerForecast
 from decmesh.prediction.network.rounds import round_advice
 from decmesh.scenario.load import load
 from decmesh.scenario.messages.clock_notes import timer_notes
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh import recordings
 from tests.decmesh.emulation import needs_emulator
 from tests.decmesh.metrics.network.failure_text import described

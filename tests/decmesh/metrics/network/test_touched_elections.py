@@ -7,12 +7,12 @@ from random import Random
 import pytest
 
 import decmesh
-from decmesh.metrics.judging.kinds import Category
 from decmesh.metrics.network.election_suspects import Suspects
 from decmesh.metrics.network.fault_attribution import FailedElections
 from decmesh.metrics.network.touched_elections import Reach, attribute_touched
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.load import load
+from decmesh.verdict.records.kinds import Category
 from protocol.robot.election_protocols import BUILT_IN_PROTOCOLS, find_protocol
 from tests.decmesh.metrics.network.failure_text import described
 

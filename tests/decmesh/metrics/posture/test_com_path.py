@@ -9,7 +9,6 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.extra.numpy import arrays
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture.com_path import (
     enclosed_area,
     largest_backtrack,
@@ -20,6 +19,7 @@ from decmesh.metrics.posture.indices import samples
 from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
 from decmesh.tabular.columns import Floats
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh.reference_runs import run_twin
 
 PROPERTY_SETTINGS = settings(max_examples=200, deadline=None, derandomize=True)

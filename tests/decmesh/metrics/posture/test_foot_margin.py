@@ -6,9 +6,9 @@ import numpy as np
 import pytest
 
 from decmesh.launch.twin import Twin
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
 from protocol.wire.frames import Observation, decode
 
 SOLE = ("board.0.foot.ahead_m=0.2", "board.0.foot.behind_m=0.06")

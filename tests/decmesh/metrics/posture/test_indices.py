@@ -6,7 +6,6 @@ import numpy as np
 import pytest
 from msgspec import structs
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture.indices import (
     Energy,
     Indices,
@@ -19,6 +18,7 @@ from decmesh.recording.posture import com_m, joint_positions_m
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.load import load
 from decmesh.tabular.columns import Floats
+from decmesh.verdict.analysis import RunAnalysis
 from protocol.robot.hardware import Segment
 from protocol.robot.scenario import Controls
 from tests.decmesh.recordings import run

@@ -4,12 +4,12 @@ from random import Random
 
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.posture.loose_joints import swinging_joints
 from decmesh.metrics.posture.lost_posture import SampledJoints
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
 
 pytestmark = pytest.mark.slow
 LIMIT = "board.*.servo.torque_limit_nm=150"

@@ -7,8 +7,6 @@ import numpy as np
 import pytest
 
 from decmesh.live.finished_runs import outcome_view
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.verdicts import posture_verdicts
 from decmesh.metrics.posture import lost_posture
 from decmesh.report.opening import opening
 from decmesh.report.runs import analyse_recording
@@ -16,6 +14,8 @@ from decmesh.scenario.load import load
 from decmesh.studies.run_status import status_of
 from decmesh.studies.study.optimise import NEVER, cost
 from decmesh.tuning.cost import PENALTY, run_cost
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.rules.detection import posture_verdicts
 from protocol.robot.events import ReferenceChange
 from tests.decmesh import recordings
 from tests.decmesh.standing import verify_standing

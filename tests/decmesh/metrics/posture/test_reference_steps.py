@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture.indices import Variable, all_indices, indices
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh.recordings import run
 
 TIMES_S = np.arange(8) / 100

@@ -15,11 +15,11 @@ import pytest
 
 from decmesh.bodies.anthropometry import bodies
 from decmesh.bodies.anthropometry.scaling import scaled_scenario
-from decmesh.metrics.judging.verdicts import verdicts
 from decmesh.metrics.posture.foot_margin import sole_of
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
+from decmesh.verdict.rules.detection import verdicts
 
 pytest.importorskip("mujoco")
 pytestmark = [pytest.mark.slow, pytest.mark.sampling]

@@ -6,10 +6,10 @@ import numpy as np
 import pytest
 
 from decmesh.launch.twin import Twin
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.metrics.posture.ground_reaction import ground_reaction
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
 from tests import commands
 from tests.decmesh import recordings
 from tests.decmesh.emulation import needs_mujoco

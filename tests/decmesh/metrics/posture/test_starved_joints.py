@@ -9,12 +9,12 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture.lost_posture import Activity, JointSamples
 from decmesh.metrics.posture.starved_joints import starved_joints
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
+from decmesh.verdict.analysis import RunAnalysis
 from protocol.robot.states import State
 from tests.decmesh import recordings
 

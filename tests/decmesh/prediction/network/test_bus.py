@@ -6,7 +6,6 @@ import pytest
 from msgspec.structs import replace
 
 from decmesh.check.text.bus_text import bus_warnings
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.network.bus import bus_summary
 from decmesh.prediction.agreement import agreement
 from decmesh.prediction.network.bus import delay_overrides, overload_fix, wiring_fix
@@ -16,6 +15,7 @@ from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.bus_forecast import bus_forecast
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
 from protocol.robot.states import State
 from tests.commands import decmesh
 from tests.decmesh.check.advised import stability_with_advice

@@ -4,11 +4,11 @@ import random
 
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
 from decmesh.prediction.network.rounds import must_fail
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 

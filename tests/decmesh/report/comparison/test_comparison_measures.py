@@ -6,12 +6,12 @@ from dataclasses import replace
 import pytest
 
 import decmesh
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.time_range import TimeRange
 from decmesh.report.comparison.measures import measure_rows, notes_on
 from decmesh.report.comparison.tables import comparison
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import read_runs
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh.cli.recordings import invoke
 from tests.decmesh.recordings import run
 

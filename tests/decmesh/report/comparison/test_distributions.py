@@ -6,12 +6,12 @@ import numpy as np
 import pytest
 
 from decmesh.live.election_tally import ElectionTally
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.election_samples import Samples, election_samples
 from decmesh.report.charts.cumulative import STEPS_MAX, cumulative, curve
 from decmesh.report.comparison.measures import measure_rows
 from decmesh.report.page import Figure, Remark
 from decmesh.text.consensus_rows import consensus_rows
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh.recordings import recording, run
 from tests.decmesh.report.pages import composed
 

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import BoardFault
 from protocol.robot.scenario import ScenarioError

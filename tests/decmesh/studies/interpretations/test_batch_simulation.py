@@ -3,7 +3,6 @@
 import numpy as np
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.posture.indices import samples
 from decmesh.recording.trajectory import Trajectory, simulated, trajectory
 from decmesh.scenario.load import load
@@ -17,6 +16,7 @@ from decmesh.studies.interpretations.catalogue import (
 )
 from decmesh.studies.interpretations.score import score
 from decmesh.studies.interpretations.search import scores
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh import recordings
 from tests.decmesh.reference_runs import run_twin
 

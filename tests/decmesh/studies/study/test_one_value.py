@@ -7,12 +7,12 @@ import numpy as np
 import pytest
 
 from decmesh.api.measures import Measures
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.summary import consensus_keys
 from decmesh.recording.trajectory import simulated
 from decmesh.report.comparison.measures import measure_rows
 from decmesh.scenario.load import load
 from decmesh.studies.study.task import StudyTask, run_task
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.summary import consensus_keys
 
 EPOCHS = 20
 OUTAGE = 'unattended.how="braked"', 'event=[{at_s=1,do="unplug",joint="all",duration_s=0.5}]'

@@ -6,13 +6,13 @@ import json
 import pytest
 
 from decmesh.cli.table_layout import natural_width
-from decmesh.metrics.judging.gates import DEFAULT
-from decmesh.metrics.judging.judgement import status_for
 from decmesh.studies.study.groups import grouped
 from decmesh.studies.study.requirements import EVIDENCE, REQUIREMENTS, row_results
 from decmesh.studies.study.row_judgement import reason_columns, reason_lines, row_judgement
 from decmesh.studies.study.table import RUNS_LEGEND, study_table, table_notes
 from decmesh.studies.study.task import failure_row
+from decmesh.verdict.records.gates import DEFAULT
+from decmesh.verdict.records.judgement import status_for
 from tests.decmesh.studies.without_figures import without_figures
 
 KEYS = ["election.enabled", "link.loss"]

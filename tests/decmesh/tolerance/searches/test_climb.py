@@ -6,7 +6,6 @@ import pytest
 
 from decmesh.evaluation.judged_run import JudgedRequirement, JudgedRun
 from decmesh.evaluation.policy import Reference, Stage
-from decmesh.metrics.judging.judgement import Status
 from decmesh.tolerance.plans.faults import Fault, Plan, Target
 from decmesh.tolerance.plans.options import EARLY_SHARE
 from decmesh.tolerance.plans.start_times import StartTimes
@@ -18,6 +17,7 @@ from decmesh.tolerance.searches.results import ClaimResult, ClosestRun
 from decmesh.tolerance.trials.budget import Budget
 from decmesh.tolerance.trials.loads import SOLE, Load, loads_of
 from decmesh.tolerance.views.claim_text import closest_lines
+from decmesh.verdict.records.judgement import Status
 from tests.decmesh.tolerance.models import FAILED, PASSED, run_on
 
 TICKS, CUT = 1000, Target("cut", "knee-hip", (1, 2))

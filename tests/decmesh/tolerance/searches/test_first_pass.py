@@ -6,7 +6,6 @@ import pytest
 
 from decmesh.evaluation.cases import EVALUATIONS
 from decmesh.evaluation.judged_run import JudgedRun
-from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.sweep import runner
 from decmesh.sweep.journal import Journal, study_folder
@@ -16,6 +15,7 @@ from decmesh.tolerance.searches.limit_search import LimitSearch
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.trials.extended_trial import ExtendedTrial
 from decmesh.tolerance.views.text import stress_output
+from decmesh.verdict.records.follow_up import FollowUp
 from tests.decmesh.tolerance import examples
 from tests.decmesh.tolerance.models import FELL
 

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from decmesh.metrics.judging.custom_repeat import Folder
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.tolerance.trials.folder_choice import choose_folder
+from decmesh.verdict.repeats.custom_repeat import Folder
 from tests.decmesh.emulation import needs_linux
 
 LAW = """

@@ -3,9 +3,9 @@
 import pytest
 
 import decmesh
-from decmesh.metrics.judging import durations
 from decmesh.tolerance.views import result_text
 from decmesh.tolerance.views.junit import junit_cases
+from decmesh.verdict.rules import durations
 
 pytestmark = [pytest.mark.slow, pytest.mark.processes]
 UPRIGHT = {"run.duration_s": 0.2, "run.tick_ms": 5.0, "board.*.initial_deg": 0.0}

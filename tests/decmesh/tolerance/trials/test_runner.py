@@ -6,8 +6,6 @@ from random import Random
 import pytest
 
 from decmesh.evaluation.cases import EVALUATIONS
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.requirements import is_recovery
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of
@@ -18,6 +16,8 @@ from decmesh.tolerance.plans.plan_space import PlanSpace
 from decmesh.tolerance.plans.start_times import StartTimes
 from decmesh.tolerance.plans.subject import Subject
 from decmesh.tolerance.trials.runner import PlanRunner
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.rules.requirements import is_recovery
 from tests.decmesh.tolerance.models import Pool
 
 ROBUST = ("board.*.initial_deg=0", "failsafe.mode=fail-operational", "unattended.how=braked")

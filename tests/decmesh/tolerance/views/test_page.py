@@ -5,10 +5,10 @@ from html import unescape
 
 import pytest
 
-from decmesh.metrics.judging.requirements import judged
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.tolerance.searches.results import ClaimResult
 from decmesh.tolerance.views.page import stress_page
+from decmesh.verdict.rules.requirements import judged
 from tests.decmesh.tolerance.examples import (
     FELL,
     failing_row,

@@ -5,9 +5,9 @@ from random import Random
 import numpy as np
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
+from decmesh.verdict.analysis import RunAnalysis
 from protocol.robot.quorum import shown_urgency
 from protocol.wire.compact import compact_urgency, tagged_urgency
 from protocol.wire.wire_features import PROMISES, missing_features, required_features

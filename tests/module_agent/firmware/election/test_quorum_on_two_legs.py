@@ -5,8 +5,8 @@ from random import Random
 
 import pytest
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
+from decmesh.verdict.analysis import RunAnalysis
 from module_agent.backend import BACKEND_VARIABLE
 from protocol.robot.biped import CHAIN_JOINTS, LEGS, SIDES
 from tests.plant_server.body.test_biped_body import UPRIGHT, biped

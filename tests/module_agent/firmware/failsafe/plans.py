@@ -5,12 +5,12 @@ from functools import cache
 from random import Random
 from typing import Any, NamedTuple
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.reading import read_scenario
 from decmesh.tolerance.plans.fault_tables import event_tables
 from decmesh.tolerance.plans.faults import Fault, outage_targets
+from decmesh.verdict.analysis import RunAnalysis
 from tests.module_agent.firmware.failsafe.runs import BRAKES, MODE, event, warnings
 
 JOINTS = ("ankle", "knee", "hip")

@@ -1,9 +1,9 @@
 """Short runs in fail-operational mode, with faults written as keyword arguments."""
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import read_scenario
+from decmesh.verdict.analysis import RunAnalysis
 
 MODE = "failsafe.mode=fail-operational"
 BRAKES = "unattended.how=braked"

@@ -6,9 +6,9 @@ import pytest
 
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
-from decmesh.metrics.judging.follow_up_policy import FollowUpPolicy
-from decmesh.metrics.judging.gates import verdict_gate
 from decmesh.recording.trajectory import simulated
+from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
+from decmesh.verdict.records.gates import verdict_gate
 from module_agent.firmware.config import board_config
 from protocol.robot.states import State
 from tests.decmesh.emulation import needs_emulator, needs_extensions, needs_mujoco

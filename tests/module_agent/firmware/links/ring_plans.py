@@ -7,10 +7,10 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import read_scenario
+from decmesh.verdict.analysis import RunAnalysis
 from tests.module_agent.firmware.failsafe.runs import BRAKES, event
 
 LEG = ("ankle", "knee", "hip")

@@ -23,9 +23,6 @@ from typing import Any, NamedTuple
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.judged_run import Numbers
 from decmesh.evaluation.policy import Policy
-from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.allow_lists import OF_LONG_SOLE
-from decmesh.metrics.judging.judgement import Status
 from decmesh.scenario.formats import CURRENT_FORMAT
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.problems import problems_of
@@ -44,6 +41,9 @@ from decmesh.studies.consensus.exact.series import PERIOD_TICKS, period_ticks
 from decmesh.studies.consensus.exact.series_events import TICKS_PER_S, series_tables
 from decmesh.studies.consensus.graphs import arc_table
 from decmesh.user_files.atomic_file import atomic_text
+from decmesh.verdict.analysis import RunAnalysis
+from decmesh.verdict.records.allow_lists import OF_LONG_SOLE
+from decmesh.verdict.records.judgement import Status
 from module_agent.firmware.config import Source
 from protocol.robot.scenario import ScenarioError
 

@@ -1,0 +1,1 @@
+"""The types in which a verdict is stated and stored."""

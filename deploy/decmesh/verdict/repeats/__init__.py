@@ -1,0 +1,1 @@
+"""The further simulations that a verdict needs."""
