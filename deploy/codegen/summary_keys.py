@@ -14,7 +14,7 @@ from decmesh.metrics.posture.indices import Elections, Energy, Indices
 from decmesh.metrics.posture.sole_needed import SoleNeeded
 from decmesh.recording.mcu_load import McuLoad
 from decmesh.upgrade.earlier_boards import EarlierBoards
-from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.records.kinds import WarningKind
 from decmesh.verdict.records.requirement_result import Comparison
 from decmesh.verdict.summary import SummaryKeys, WarningKeys
 from deploy.codegen.markdown import attribute_docs, table
@@ -56,8 +56,8 @@ def summary_keys() -> str:
 
 def verdict_kinds() -> str:
     """Return the table of the warnings that a run can have."""
-    docs = attribute_docs(VerdictKind)
-    return table(("kind", "meaning"), [(f"`{kind}`", docs[kind.name]) for kind in VerdictKind])
+    docs = attribute_docs(WarningKind)
+    return table(("kind", "meaning"), [(f"`{kind}`", docs[kind.name]) for kind in WarningKind])
 
 
 def _section(path: str, kind: type) -> str:

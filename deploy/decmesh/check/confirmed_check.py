@@ -29,7 +29,7 @@ from decmesh.progress import spinner
 from decmesh.scenario.traces.loops import Loop, link_loops
 from decmesh.scenario.traces.steps import state_lengths
 from decmesh.verdict.records.judgement import Reason, Status
-from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.records.kinds import WarningKind
 from protocol.robot.network import Link
 from protocol.robot.scenario import Scenario
 lazy from decmesh.check.remedy_search import with_remedy
@@ -110,7 +110,7 @@ def _trial(scenario: Scenario, apply: Apply, start_s: int, overrides: Overrides)
     return [
         each._replace(finding=f"with {start}, {each.finding}")
         for each in trial_problems(apply((*overrides, start)))
-        if each.status is Status.FAIL and each.kind != VerdictKind.FAILED_ELECTIONS
+        if each.status is Status.FAIL and each.kind != WarningKind.FAILED_ELECTIONS
     ]
 
 
@@ -136,6 +136,6 @@ def _with_trial(result: Stability, problems: Sequence[Reason]) -> Stability:
 
 def _failure(problems: Sequence[Reason]) -> str | None:
     first = next((each for each in problems if each.status is Status.FAIL), None)
-    if first and first.kind == VerdictKind.FAILED_ELECTIONS:
+    if first and first.kind == WarningKind.FAILED_ELECTIONS:
         first = first._replace(advice="")  # It would refer to this very check.
     return first.message if first else None

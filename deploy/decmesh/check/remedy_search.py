@@ -33,7 +33,7 @@ from decmesh.prediction.stability import (
 )
 from decmesh.verdict.records import gates
 from decmesh.verdict.records.judgement import Reason, Status
-from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.records.kinds import WarningKind
 from protocol.robot.scenario import Scenario, ScenarioError
 
 REMEDIES_MAX = 7
@@ -120,7 +120,7 @@ class _TrialSearch:
 
     def _with_trial_verdict(self, result: Stability) -> Stability:
         """Let a run overrule the linear model. The elections have a verdict of their own."""
-        problems = [p for p in self._problems(()) if p.kind != VerdictKind.FAILED_ELECTIONS]
+        problems = [p for p in self._problems(()) if p.kind != WarningKind.FAILED_ELECTIONS]
         if is_unstable(result):
             if problems or not delay_overrides(self._scenario):
                 return result
@@ -144,7 +144,7 @@ class _TrialSearch:
 
     def _remaining(self, remedy: Overrides) -> list[Reason]:
         """Return the network's problems. The rounds for loss have their own recommendation."""
-        ignored = VerdictKind.FAILED_ELECTIONS if has_loss(self._scenario) else None
+        ignored = WarningKind.FAILED_ELECTIONS if has_loss(self._scenario) else None
         return [each for each in self._of_network(self._problems(remedy)) if each.kind != ignored]
 
     def _helps(self, remedy: Overrides) -> bool:

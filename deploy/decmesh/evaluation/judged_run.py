@@ -15,7 +15,7 @@ from decmesh.metrics.network.leaderless import Leaderless
 from decmesh.verdict.analysis import RunAnalysis
 from decmesh.verdict.records.follow_up import FollowUp
 from decmesh.verdict.records.judgement import Gate, Reason, Status
-from decmesh.verdict.records.kinds import Category, VerdictKind
+from decmesh.verdict.records.kinds import Category, WarningKind
 from decmesh.verdict.records.requirement_result import RequirementResult
 from decmesh.verdict.rules.leaderless_text import final_stretches
 from plant_server.session.record import COMPLETE, CUT_OFF
@@ -129,5 +129,5 @@ def _without_failover(analysis: RunAnalysis) -> Iterator[str]:
 
 def is_complete(ending: str, reasons: Iterable[Reason]) -> bool:
     """Return `JudgedRun.complete` for a run with this ending and these reasons."""
-    fell = any(reason.kind == VerdictKind.FALL for reason in reasons)
+    fell = any(reason.kind == WarningKind.FALL for reason in reasons)
     return ending in (COMPLETE, CUT_OFF) and not fell

@@ -20,7 +20,7 @@ from decmesh.verdict.analysis import RunAnalysis
 from decmesh.verdict.records import gates
 from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
 from decmesh.verdict.records.judgement import Reason
-from decmesh.verdict.records.kinds import RunVerdict
+from decmesh.verdict.records.kinds import RunWarning
 from plant_server.session.record import CUT_OFF
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import State
@@ -35,9 +35,9 @@ REMAINING_RAD = radians(5.0)
 """The fault-free robot has done its task when no joint will move further than this."""
 
 
-def trial_warnings(analysis: RunAnalysis) -> list[RunVerdict]:
+def trial_warnings(analysis: RunAnalysis) -> list[RunWarning]:
     """Return the warnings of a run, except those about faults that the search placed in vain."""
-    return analysis.verdicts_except(INCIDENTAL)
+    return analysis.warnings_except(INCIDENTAL)
 
 
 def can_end_early(scenario: Scenario) -> bool:

@@ -8,7 +8,7 @@ from functools import partial
 from decmesh.evaluation.evaluate import evaluate
 from decmesh.evaluation.policy import Policy
 from decmesh.verdict.records.follow_up_policy import can_follow
-from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.records.kinds import WarningKind
 from decmesh.verdict.repeats.custom_repeat import call_again, trial_timeout_s
 from protocol.robot.scenario import Scenario
 
@@ -20,4 +20,4 @@ def own_fall(scenario: Scenario) -> str | None:
     work = partial(evaluate, scenario, Policy())
     run, _ = call_again(work, scenario, timeout_s=trial_timeout_s(scenario))
     reasons = () if run is None else run.reasons
-    return next((each.message for each in reasons if each.kind == VerdictKind.FALL), None)
+    return next((each.message for each in reasons if each.kind == WarningKind.FALL), None)

@@ -20,7 +20,7 @@ from decmesh.prediction.loop.damping import growth_at_margin_per_s
 from decmesh.recording.trajectory import Simulation, Trajectory
 from decmesh.scenario.lengthening import lengthened
 from decmesh.verdict.analysis import RunAnalysis
-from decmesh.verdict.rules.detection import posture_verdicts
+from decmesh.verdict.rules.detection import posture_warnings
 from module_agent.firmware.config import board_config, extra_features
 from plant_server.body.mujoco_profiler import profiler_paused
 from plant_server.session.record import COMPLETE
@@ -121,7 +121,7 @@ def run_cost(run: Trajectory, penalty: float = 1.0) -> float:
     if analysis.collapse:
         return _cost_of_fall(run, analysis.collapse.tick)
     penalty += PENALTY * max(0.0, _sole_share(run) - SOLE_SHARE)
-    penalty += PENALTY * any(posture_verdicts(analysis))
+    penalty += PENALTY * any(posture_warnings(analysis))
     cost = penalty * _deviation_deg(run)
     return min(cost, FELL) if isfinite(cost) else FELL
 

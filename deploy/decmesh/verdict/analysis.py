@@ -42,7 +42,7 @@ from decmesh.verdict.records.follow_up_policy import (
 )
 from decmesh.verdict.records.gates import FAILURES, SETTLING_FAILURES, verdict_gate
 from decmesh.verdict.records.judgement import Gate, Judgement, Reason, Status, judge
-from decmesh.verdict.records.kinds import CATEGORIES, RunVerdict, VerdictKind
+from decmesh.verdict.records.kinds import CATEGORIES, RunWarning, WarningKind
 from decmesh.verdict.records.requirement_result import RequirementResult
 from decmesh.verdict.repeats.election_repeat import needs_repeat, with_repeat
 from decmesh.verdict.repeats.faded_chatter import without_chatter
@@ -53,7 +53,7 @@ from decmesh.verdict.repeats.links_repeat import (
 from decmesh.verdict.repeats.repeated_measures import REPEATED_FORMULAS
 from decmesh.verdict.repeats.repeater import AT_ONCE, Repeater
 from decmesh.verdict.rules.caveats import run_caveats
-from decmesh.verdict.rules.detection import lost_events, lost_warning, verdicts
+from decmesh.verdict.rules.detection import detected_warnings, lost_events, lost_warning
 from decmesh.verdict.rules.durations import lasting_end, leader_end
 from decmesh.verdict.rules.election_verdict import drift_reason
 from decmesh.verdict.rules.host_limit import needs_lockstep_repeat, with_host_limit
@@ -169,7 +169,7 @@ class RunAnalysis(RunMetrics):
             repeats_links=repeats_links,
             must_settle=self._must_settle,
             is_trial=self._is_trial,
-            known=() if self._is_trial else tuple(self._observed_verdicts),
+            known=() if self._is_trial else tuple(self._observed_warnings),
             allow=self.allow if self._must_settle else (),
             needs_copy=policy in (FollowUpPolicy.IN_COPY, FollowUpPolicy.IF_OPEN),
             has_open_faults=is_open,
@@ -183,9 +183,9 @@ class RunAnalysis(RunMetrics):
             return False
         if not SETTLING_FAILURES.isdisjoint(self.allow):
             return False
-        kinds = {verdict.kind for verdict in self._observed_verdicts}.difference(self.allow)
+        kinds = {warning.kind for warning in self._observed_warnings}.difference(self.allow)
         if self.oscillations.decided_tick:
-            kinds.discard(VerdictKind.CHATTER)
+            kinds.discard(WarningKind.CHATTER)
         return not any(CATEGORIES[kind] in FAILURES for kind in kinds)
 
     @property
@@ -209,7 +209,7 @@ class RunAnalysis(RunMetrics):
         if follow_up and (is_interrupted or follow_up.only_in_repeat):
             return obstacle_reason(follow_up)  # It may have had a fall, which cannot be allowed.
         reason = late_reason(self.trajectory, self._undecided_faults, follow_up, self.allow)
-        if VerdictKind.LATE_FAULT not in self.allow:
+        if WarningKind.LATE_FAULT not in self.allow:
             reason = reason or obstacle_reason(follow_up)
         if reason is None or (launched := self._repeater.launched) is None:
             return reason
@@ -231,8 +231,8 @@ class RunAnalysis(RunMetrics):
         return open_faults(self, self._facts, is_followed=False)
 
     @cached_property
-    def _observed_verdicts(self) -> list[RunVerdict]:
-        return without_final_deaths(self.trajectory, verdicts(self))
+    def _observed_warnings(self) -> list[RunWarning]:
+        return without_final_deaths(self.trajectory, detected_warnings(self))
 
     @property
     def chatter_fades_later(self) -> bool:
@@ -241,8 +241,8 @@ class RunAnalysis(RunMetrics):
         return bool(follow_up and follow_up.chatter_faded)
 
     @property
-    def _upheld_verdicts(self) -> list[RunVerdict]:
-        observed = self._observed_verdicts
+    def _upheld_warnings(self) -> list[RunWarning]:
+        observed = self._observed_warnings
         return without_chatter(observed) if self.chatter_fades_later else observed
 
     @cached_property
@@ -254,22 +254,22 @@ class RunAnalysis(RunMetrics):
         return own + [ignored_fault_warning(scenario, fault) for fault in later]
 
     @cached_property
-    def verdicts(self) -> list[RunVerdict]:
+    def verdicts(self) -> list[RunWarning]:
         """All warnings; empty for a healthy run. Those of a leg are the whole robot's."""
-        return self.verdicts_except(())
+        return self.warnings_except(())
 
-    def verdicts_except(self, obstacles: Collection[Obstacle]) -> list[RunVerdict]:
+    def warnings_except(self, obstacles: Collection[Obstacle]) -> list[RunWarning]:
         """Return all warnings, except those about events that met one of some obstacles."""
         if isinstance(self.whole, RunAnalysis):
-            return self.whole.verdicts_except(obstacles)
+            return self.whole.warnings_except(obstacles)
         if self._kept:
             return list(self._kept.warnings)
-        found = self._upheld_verdicts + [
+        found = self._upheld_warnings + [
             lost_warning(lost) for lost in self._lost_events if lost.obstacle not in obstacles
         ]
         if (late := self.late_reason) is not None and late.kind is not None:
             found.append(
-                RunVerdict(late.kind, late.finding, late.subject, late.causes, late.advice)
+                RunWarning(late.kind, late.finding, late.subject, late.causes, late.advice)
             )
         return found
 
@@ -341,7 +341,7 @@ class RunAnalysis(RunMetrics):
             return self.whole.judgement
         if self._kept:
             return Judgement(self._kept.reasons)
-        warnings, follow_up = self._upheld_verdicts, self.follow_up
+        warnings, follow_up = self._upheld_warnings, self.follow_up
         reasons = run_reasons(self, warnings, self._lost_events, self.requirements, follow_up)
         later = self.late_reason, None if self._is_trial else drift_reason(self, follow_up)
         found = with_repeat([*reasons, *filter(None, later)], follow_up, self.allow)
@@ -358,7 +358,7 @@ class RunAnalysis(RunMetrics):
         return self._may_repeat_elections and needs_links_repeat(self)
 
     @cached_property
-    def _without_events(self) -> tuple[RunVerdict, ...] | None:
+    def _without_events(self) -> tuple[RunWarning, ...] | None:
         """The failures of the `links_repeat`; None if the run needs none or can get none."""
         if self._stored.without_events is not None or not self._doubts_links:
             return self._stored.without_events

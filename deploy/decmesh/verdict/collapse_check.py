@@ -9,14 +9,14 @@ from pathlib import Path
 from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
 from decmesh.verdict.analysis import RunAnalysis
-from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.records.kinds import WarningKind
 
 
 def main(spool: Path) -> None:
     """Print one line for a collapse, and nothing otherwise."""
     analysis = RunAnalysis(collect(RecordSource(spool)))
     if analysis.collapse:
-        print(next(entry.message for entry in analysis.verdicts if entry.kind == VerdictKind.FALL))
+        print(next(entry.message for entry in analysis.verdicts if entry.kind == WarningKind.FALL))
 
 
 if __name__ == "__main__":

@@ -18,7 +18,7 @@ from decmesh.metrics.run_metrics import Mode, RunMetrics
 from decmesh.upgrade.warning_fields import upgrade_entry
 from decmesh.user_files.atomic_file import atomic_file
 from decmesh.verdict.records.judgement import Reason, status_for
-from decmesh.verdict.records.kinds import Category, RunVerdict
+from decmesh.verdict.records.kinds import Category, RunWarning
 from decmesh.verdict.records.requirement_result import RequirementResult
 from plant_server.spool.facts import BACKENDS, versions
 
@@ -140,7 +140,7 @@ class SummaryKeys(TypedDict):
 
 def summary(
     metrics: RunMetrics,
-    verdicts: Iterable[RunVerdict],
+    warnings: Iterable[RunWarning],
     requirements: Iterable[RequirementResult],
     reasons: Sequence[Reason],
     facts: Mapping[str, Any],
@@ -162,7 +162,7 @@ def summary(
         "reasons": _reason_objects(reasons),
         "ending": metrics.ending,
         "collapse": metrics.collapse and metrics.collapse._asdict(),
-        "verdicts": [_warning_object(each) for each in verdicts],
+        "verdicts": [_warning_object(each) for each in warnings],
         "requirements": [result.as_json() for result in requirements],
         "ticks": run.ticks,
         "simulated_s": metrics.simulated_s,
@@ -214,10 +214,10 @@ def reasons_in(values: Summary) -> list[Reason]:
     ]
 
 
-def warnings_in(values: Summary) -> list[RunVerdict]:
+def warnings_in(values: Summary) -> list[RunWarning]:
     """Return the warnings of a summary."""
     return [
-        RunVerdict(
+        RunWarning(
             each["kind"], each["finding"], each["joint"], tuple(each["causes"]), each["advice"]
         )
         for each in map(upgrade_entry, values["verdicts"])
@@ -245,7 +245,7 @@ def _status(reasons: Sequence[Reason]) -> str:
     return status_for(reasons).value
 
 
-def _warning_object(warning: RunVerdict) -> WarningKeys:
+def _warning_object(warning: RunWarning) -> WarningKeys:
     return {
         "kind": warning.kind,
         "message": warning.message,

@@ -7,10 +7,10 @@ from decmesh.evaluation.repeat_case import RepeatCase
 from decmesh.tolerance.trials.budget import drive
 from decmesh.tolerance.trials.trial import TrialResult
 from decmesh.verdict.records.judgement import Reason
-from decmesh.verdict.records.kinds import RunVerdict
+from decmesh.verdict.records.kinds import RunWarning
 
 PASSED = TrialResult(complete=True, problems=())
-FAILED = TrialResult(complete=False, problems=(Reason.of(RunVerdict("fall", "the body fell")),))
+FAILED = TrialResult(complete=False, problems=(Reason.of(RunWarning("fall", "the body fell")),))
 STOOD, FELL = JudgedRun("complete", ()), JudgedRun("fell", FAILED.problems)
 
 

@@ -24,7 +24,7 @@ from decmesh.tolerance.views import result_text
 from decmesh.tolerance.views.page import stress_page
 from decmesh.verdict.analysis import RunAnalysis
 from decmesh.verdict.records.judgement import Reason
-from decmesh.verdict.records.kinds import RunVerdict
+from decmesh.verdict.records.kinds import RunWarning
 from protocol.robot.events import boards_of
 from tests.decmesh.tolerance.examples import TABLE, failing_row, passing_row, result
 from tests.decmesh.tolerance.models import problems_of
@@ -115,7 +115,7 @@ def test_selected_rows_share_a_small_budget():
 
 def test_warnings_that_only_restate_an_outage_do_not_fail_a_run():
     kinds = "ankle-link", "undriven-holder", "foot-slip"
-    run = JudgedRun("complete", tuple(Reason.of(RunVerdict(kind, "")) for kind in kinds))
+    run = JudgedRun("complete", tuple(Reason.of(RunWarning(kind, "")) for kind in kinds))
     assert [problem.kind for problem in problems_of(run)] == ["foot-slip"]
 
 

@@ -8,7 +8,7 @@ from decmesh.generated_tests.plan import Events, Settings
 from decmesh.scenario.schema.units import Table, duration
 from decmesh.scenario.ticks import ticks_for
 from decmesh.verdict.records.allow_lists import LENIENT
-from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.records.kinds import WarningKind
 
 TURN = "turn_deg"
 """Stands for `reference_deg` in a step, and counts from the reference of the test's posture."""
@@ -54,7 +54,7 @@ class Theme(NamedTuple):
     steps: Sequence[Step]
     start_sign: int | None = 1
     """The side of the posture on which the joints start; None for the scenario's own start."""
-    allow: tuple[VerdictKind, ...] = LENIENT
+    allow: tuple[WarningKind, ...] = LENIENT
     settings: Sequence[Settings] = ()
     margin: float = 2.0
     """The built-in law must pass this multiple of each size."""

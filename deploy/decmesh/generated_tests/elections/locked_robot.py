@@ -23,7 +23,7 @@ from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.requirements import upper_limits
 from decmesh.scenario.schema.units import Table, duration
 from decmesh.verdict.records.allow_lists import OF_ELECTION_FAULTS, OF_LOCKED_BODY
-from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.records.kinds import WarningKind
 from decmesh.verdict.rules.durations import FOLLOW_UP_S
 from protocol.robot.scenario import Scenario
 
@@ -58,7 +58,7 @@ class LockedRobot:
         )
         limits = upper_limits(scenario.requirements)
         self._overlap_ms, gap_ms = limits.get(LONGEST_OVERLAP), limits.get(LONGEST_GAP)
-        self._is_judged = VerdictKind.FAILED_ELECTIONS not in scenario.rig.allow
+        self._is_judged = WarningKind.FAILED_ELECTIONS not in scenario.rig.allow
         self.has_promise = self._is_judged or (self._overlap_ms, gap_ms) != (None, None)
         """False if only a crash can fail a test (rule 4)."""
         epoch_ms = self.tick_ms * self.period_ticks

@@ -27,7 +27,7 @@ from decmesh.generated_tests.subject import spread
 from decmesh.scenario.chain.expansion import is_chain
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.schema.units import Table, duration
-from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.records.kinds import WarningKind
 from decmesh.verdict.repeats.custom_repeat import HUNG, call_again, trial_timeout_s
 from protocol.robot.scenario import Scenario
 
@@ -354,5 +354,5 @@ def _error_at_start(test: GeneratedFile, written: WrittenScenario) -> str | None
     )
     if run is None:
         return HUNG
-    crashes = (each.message for each in run.reasons if each.kind == VerdictKind.CONTROLLER_FAULT)
+    crashes = (each.message for each in run.reasons if each.kind == WarningKind.CONTROLLER_FAULT)
     return run.error or next(crashes, None)

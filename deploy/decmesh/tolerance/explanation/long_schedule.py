@@ -20,7 +20,7 @@ from decmesh.tolerance.explanation.failed_run import FailedRun
 from decmesh.tolerance.explanation.hardware_errors import OVERRUN
 from decmesh.tolerance.explanation.outcome import Failure, Outcome
 from decmesh.tolerance.explanation.search import CauseSearch
-from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.records.kinds import WarningKind
 from decmesh.verdict.rules.durations import lasting_end
 from decmesh.verdict.rules.leader_violations import limits_leaders
 
@@ -85,7 +85,7 @@ def reduced(failed: FailedRun, outcome: Outcome, repeat: Repeat, runs: int) -> S
 def _first_symptom(outcome: Outcome) -> Failure:
     main = outcome.failures[0]
     limits = (each for each in outcome.failures if limits_leaders(each.requirement))
-    return next(limits, main) if main.kind == VerdictKind.FAILED_ELECTIONS else main
+    return next(limits, main) if main.kind == WarningKind.FAILED_ELECTIONS else main
 
 
 def _search(beginning: _Beginning, failure: Failure, repeat: Repeat, runs: int) -> CauseSearch:

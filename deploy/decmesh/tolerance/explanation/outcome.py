@@ -9,7 +9,7 @@ from decmesh.verdict.analysis import RunAnalysis
 from decmesh.verdict.records.follow_up import FollowUp
 from decmesh.verdict.records.gates import verdict_gate
 from decmesh.verdict.records.judgement import Reason, Status, status_for
-from decmesh.verdict.records.kinds import Category, VerdictKind
+from decmesh.verdict.records.kinds import Category, WarningKind
 from decmesh.verdict.repeats.limp_fall import Fall, fall_of
 from decmesh.verdict.rules.leaderless_text import reported
 
@@ -68,7 +68,7 @@ class Outcome(NamedTuple):
                 failures.append(Failure(reason.kind))
         is_later = bool(reasons) and reasons[0].category is Category.LATER_FAILURE
         problems = (*run.reasons, *(follow_up.reasons if follow_up else ()))
-        faults = (each.message for each in problems if each.kind == VerdictKind.CONTROLLER_FAULT)
+        faults = (each.message for each in problems if each.kind == WarningKind.CONTROLLER_FAULT)
         return cls(
             status_for(reasons),
             tuple(failures),

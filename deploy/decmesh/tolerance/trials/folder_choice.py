@@ -16,7 +16,7 @@ from typing import NamedTuple
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.isolation.scratch_folder import changed_in_copy
 from decmesh.recording.trajectory import Trajectory, simulated
-from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.records.kinds import WarningKind
 from decmesh.verdict.repeats.custom_repeat import (
     Folder,
     NoCopyError,
@@ -46,7 +46,7 @@ def first_folder(trial: Callable[[], JudgedRun], scenario: Scenario) -> tuple[Fo
     def rehearse() -> tuple[Folder, list[Path]]:
         run = trial()
         # Code that crashes in the copy may write further files in the real folder.
-        crashes = run.error or any(e.kind == VerdictKind.CONTROLLER_FAULT for e in run.reasons)
+        crashes = run.error or any(e.kind == WarningKind.CONTROLLER_FAULT for e in run.reasons)
         return Folder.REAL if crashes else Folder.REAL_WITHOUT_BACKUP, changed_in_copy()
 
     timeout_s = trial_timeout_s(scenario)

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from decmesh.evaluation.policy import Stage
 from decmesh.scenario.requirements import parse_requirement
-from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.records.kinds import WarningKind
 from decmesh.verdict.rules.durations import Length
 
 SOLE = "sole"
@@ -48,8 +48,8 @@ def loads_of(stage: Stage, allow: frozenset[str], *, has_two_legs: bool) -> Iter
     run = stage.run
     ignored = allow | {reason.kind or reason.subject for reason in stage.reference.known}
     # The stored load of two legs includes the shift of a foot, which cannot be separated from it.
-    may_slip = has_two_legs and VerdictKind.FOOT_SLIP in ignored
-    sole_counts = VerdictKind.SOLE_EXCEEDED not in ignored and not may_slip
+    may_slip = has_two_legs and WarningKind.FOOT_SLIP in ignored
+    sole_counts = WarningKind.SOLE_EXCEEDED not in ignored and not may_slip
     if sole_counts and "load" in run.numbers and isfinite(run.numbers["load"]):
         yield Load(SOLE, run.numbers["load"], length=stage.length)
     for text, (_, _, value, limit) in run.requirements.items():

@@ -22,7 +22,7 @@ from decmesh.recording.judged_spool import JUDGING
 from decmesh.upgrade.follow_ups import upgrade_judging
 from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
 from decmesh.verdict.records.judgement import Reason, problem_reason
-from decmesh.verdict.records.kinds import CATEGORIES, Category, RunVerdict, VerdictKind
+from decmesh.verdict.records.kinds import CATEGORIES, Category, RunWarning, WarningKind
 from decmesh.verdict.records.requirement_result import Comparison, RequirementResult
 from protocol.robot.scenario import Scenario
 
@@ -50,7 +50,7 @@ class FollowUp(Struct, frozen=True):
 
     simulated_s: float
     """The time from the end of the run to the end of the follow-up, or to its fall."""
-    problems: tuple[RunVerdict, ...] = ()
+    problems: tuple[RunWarning, ...] = ()
     """Its failures, except those of the run itself."""
     obstacle: str | None = None
     """The reason why it has decided nothing; None if it has."""
@@ -81,9 +81,9 @@ class FollowUp(Struct, frozen=True):
     """Its link conditions, and the limits of its evidence. They do not affect the verdict."""
     differs: bool | UnsetType = UNSET
     """Only if the outputs of custom code were not those of the run: true."""
-    without_faults: tuple[RunVerdict, ...] | UnsetType = UNSET
+    without_faults: tuple[RunWarning, ...] | UnsetType = UNSET
     """Only if an `election_repeat` has decided: its failures. If empty, the settings work."""
-    without_events: tuple[RunVerdict, ...] | UnsetType = UNSET
+    without_events: tuple[RunWarning, ...] | UnsetType = UNSET
     """Only if it included a `links_repeat`: its failures."""
     violations: dict[str, str] | UnsetType = UNSET
     """Only if it violates a limit on the leaders: its `first_violations`."""
@@ -118,7 +118,7 @@ class FollowUp(Struct, frozen=True):
     @property
     def fell(self) -> bool:
         """Whether the body fell or collapsed."""
-        return any(problem.kind == VerdictKind.FALL for problem in self.problems)
+        return any(problem.kind == WarningKind.FALL for problem in self.problems)
 
     @property
     def is_fatal(self) -> bool:
@@ -140,7 +140,7 @@ class KeptVerdict(Struct, frozen=True):
 
     reasons: tuple[Reason, ...]
     """Only those that the run's gate counted."""
-    warnings: tuple[RunVerdict, ...]
+    warnings: tuple[RunWarning, ...]
     comparisons: tuple[tuple[Comparison, Category | None], ...]
     """Each requirement with its caveat."""
 
@@ -169,7 +169,7 @@ class StoredJudging(Struct, frozen=True, omit_defaults=True):
     """Whether the judgement was still to come. It replaces this fact."""
     is_gate: bool = False
     """Only while `pending`: whether the run has `--strict`, `--junit` or requirements."""
-    without_events: tuple[RunVerdict, ...] | None = None
+    without_events: tuple[RunWarning, ...] | None = None
     """The failures of a `links_repeat`, if the run got one."""
 
     def due_policy(self, scenario: Scenario) -> FollowUpPolicy:

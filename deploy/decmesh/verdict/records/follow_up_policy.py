@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.user_code.inventory import CustomCode
-from decmesh.verdict.records.kinds import RunVerdict
+from decmesh.verdict.records.kinds import RunWarning
 from plant_server.session.record import COMPLETE
 from protocol.process.runner_files import PROTECTS_C_FILES
 from protocol.robot.scenario import Scenario
@@ -64,7 +64,7 @@ class FollowUpPlan(NamedTuple):
     """Whether it continues until the motion has settled or has grown."""
     is_trial: bool
     """Whether it serves only the requirements of a trial, which has longer runs of its own."""
-    known: tuple[RunVerdict, ...]
+    known: tuple[RunWarning, ...]
     """The warnings of the run itself, which are no failures of its follow-up."""
     allow: tuple[str, ...]
     """The kinds of failures despite which it goes on; none unless it `must_settle`."""

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Sequence
 
 from decmesh.verdict.records.judgement import Gate, Reason, Status, status_for
-from decmesh.verdict.records.kinds import Category, VerdictKind
+from decmesh.verdict.records.kinds import Category, WarningKind
 from protocol.process.exit_codes import ExitCode
 
 STRICT = Gate(frozenset(Category))
@@ -12,7 +12,7 @@ DEFAULT = Gate(STRICT.categories - {Category.CONSEQUENCE})
 """The verdict without options. The direct effects of an injected fault are a measurement."""
 STRICT_WARNINGS = Gate(STRICT.categories, binding=frozenset())
 """The warnings that `--strict` counts in a built-in study, which has no verdict."""
-PASSIVE_BODY = STRICT_WARNINGS.allowing({VerdictKind.SATURATION})
+PASSIVE_BODY = STRICT_WARNINGS.allowing({WarningKind.SATURATION})
 """The warnings about a body whose motors are limited to almost no torque on purpose."""
 
 _REQUIREMENTS = frozenset({Category.VIOLATION, Category.UNCONFIRMED})
@@ -23,42 +23,42 @@ _NOT_TESTED = frozenset(
 SOLUTION = Gate(DEFAULT.categories - _NOT_TESTED)
 """The reasons for which `--optimise` rejects a candidate."""
 FEASIBLE = Gate(_REQUIREMENTS | {Category.FATAL, Category.LOST_POSTURE}).allowing(
-    {VerdictKind.SAFE_STATE}
+    {WarningKind.SAFE_STATE}
 )
 """The reasons that rank a candidate behind those that only exceed a limit."""
 
 FAILURES = frozenset({Category.FATAL, Category.LOST_POSTURE, Category.EXCEEDED_LIMIT})
 """The warnings that count in a follow-up."""
-SETTLING_FAILURES = frozenset({VerdictKind.GROWING_SWAY, VerdictKind.LATE_FAULT})
+SETTLING_FAILURES = frozenset({WarningKind.GROWING_SWAY, WarningKind.LATE_FAULT})
 """Allowing one of these warnings waives the evidence that the motion settles."""
 TRIAL = Gate(
     DEFAULT.categories
     - {Category.SUBSTITUTION, Category.HOST_LIMIT}
     - {Category.UNFINISHED, Category.UNDECIDED},
-    allowed=frozenset({VerdictKind.LATE_FAULT, VerdictKind.UNJUDGED_ELECTIONS}),
+    allowed=frozenset({WarningKind.LATE_FAULT, WarningKind.UNJUDGED_ELECTIONS}),
     binding=frozenset(),
 )
 """The reasons for which a run of `stress` fails. The search itself lengthens and ends its runs."""
 RECOVERY = STRICT.allowing(
     {
-        VerdictKind.SOLE_EXCEEDED,
-        VerdictKind.FOOT_SLIP,
-        VerdictKind.FAILED_ELECTIONS,
-        VerdictKind.UNJUDGED_ELECTIONS,
-        VerdictKind.ANKLE_LINK,
-        VerdictKind.SUBSTITUTED_BOARD,
+        WarningKind.SOLE_EXCEEDED,
+        WarningKind.FOOT_SLIP,
+        WarningKind.FAILED_ELECTIONS,
+        WarningKind.UNJUDGED_ELECTIONS,
+        WarningKind.ANKLE_LINK,
+        WarningKind.SUBSTITUTED_BOARD,
     }
 )
 """The warnings that keep such a run from ending early. A longer run cannot undo the others."""
 
 STANDING = Gate(
     STRICT.categories - _REQUIREMENTS - _NOT_TESTED,
-    allowed=frozenset({VerdictKind.FAILED_ELECTIONS, VerdictKind.EARLY_FRAMES}),
+    allowed=frozenset({WarningKind.FAILED_ELECTIONS, WarningKind.EARLY_FRAMES}),
 )
 """The verification in `new`, `import` and `tune`. Warnings that no gain can remove are notes."""
 SERVO_CHOICE = Gate(STRICT.categories - {Category.UNDECIDED})
 """The reasons for which the servos of a new body are rejected."""
-STANDING_PROBLEMS = STANDING.allowing({VerdictKind.LATE_FAULT, VerdictKind.LOST_EVENT})
+STANDING_PROBLEMS = STANDING.allowing({WarningKind.LATE_FAULT, WarningKind.LOST_EVENT})
 """The reasons that the run itself shows, which the search for gains can use."""
 
 
@@ -78,7 +78,7 @@ def exit_code_for(reasons: Sequence[Reason], *, strict: bool = False) -> ExitCod
 
 def is_final_instability(reason: Reason) -> bool:
     """Return whether a reason shows an unstable loop, whatever a follow-up would add."""
-    return reason.category is Category.FATAL or reason.kind == VerdictKind.CHATTER
+    return reason.category is Category.FATAL or reason.kind == WarningKind.CHATTER
 
 
 def shows_instability(reason: Reason) -> bool:
@@ -93,7 +93,7 @@ def verdict_gate(*, strict: bool = False, allow: Iterable[str] = ()) -> Gate:
 
 def later_failures(allow: Collection[str]) -> frozenset[Category]:
     """Return the `FAILURES` that fail a test. Allowing `late-fault` leaves only the fatal ones."""
-    return frozenset({Category.FATAL}) if VerdictKind.LATE_FAULT in allow else FAILURES
+    return frozenset({Category.FATAL}) if WarningKind.LATE_FAULT in allow else FAILURES
 
 
 def trial_gate(allow: Collection[str], *, is_claim: bool, is_longer: bool) -> Gate:

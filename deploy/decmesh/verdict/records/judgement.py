@@ -10,7 +10,7 @@ from enum import StrEnum
 from typing import NamedTuple, Self
 
 from decmesh.recording.time_range import EXCERPT
-from decmesh.verdict.records.kinds import CATEGORIES, Category, RunVerdict, VerdictKind, clauses
+from decmesh.verdict.records.kinds import CATEGORIES, Category, RunWarning, WarningKind, clauses
 from plant_server.session.record import CUT_OFF, NATURAL_ENDINGS, STOPPED
 
 UNFINISHED_ENDINGS = {
@@ -46,7 +46,7 @@ class Reason(NamedTuple):
     advice: str = ""
 
     @classmethod
-    def of(cls, warning: RunVerdict) -> Self:
+    def of(cls, warning: RunWarning) -> Self:
         """Classify a warning by its kind. A kind of a later release counts as a failure."""
         category = CATEGORIES.get(warning.kind, Category.EXCEEDED_LIMIT)
         return cls(
@@ -64,14 +64,14 @@ class Reason(NamedTuple):
         return Status.INCONCLUSIVE if self.category.is_inconclusive else Status.FAIL
 
 
-def problem_reason(problem: RunVerdict) -> Reason:
+def problem_reason(problem: RunWarning) -> Reason:
     """Classify a failure of a longer run, whose failed elections are those without an excuse."""
     reason = Reason.of(problem)
-    is_election = problem.kind == VerdictKind.FAILED_ELECTIONS
+    is_election = problem.kind == WarningKind.FAILED_ELECTIONS
     return reason._replace(category=Category.FAULTY_ELECTIONS) if is_election else reason
 
 
-def beyond[Problem: (Reason, RunVerdict)](
+def beyond[Problem: (Reason, RunWarning)](
     problems: Iterable[Problem], others: Iterable[Problem]
 ) -> tuple[Problem, ...]:
     """Return the problems whose kind and subject a shorter or fault-free run does not have too."""
@@ -85,9 +85,9 @@ def beyond[Problem: (Reason, RunVerdict)](
 
 def errors_before_falls(reasons: list[Reason]) -> list[Reason]:
     """Move the errors of custom code ahead of a fall, because a failed board applies no torque."""
-    falls = (VerdictKind.FALL, VerdictKind.DIVERGENCE)
+    falls = (WarningKind.FALL, WarningKind.DIVERGENCE)
     first = next((i for i, reason in enumerate(reasons) if reason.kind in falls), len(reasons))
-    rest = sorted(reasons[first:], key=lambda reason: reason.kind != VerdictKind.CONTROLLER_FAULT)
+    rest = sorted(reasons[first:], key=lambda reason: reason.kind != WarningKind.CONTROLLER_FAULT)
     return [*reasons[:first], *rest]
 
 

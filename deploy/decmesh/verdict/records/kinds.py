@@ -4,7 +4,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 
-class VerdictKind(StrEnum):
+class WarningKind(StrEnum):
     """The stable names of the warnings."""
 
     FALL = "fall"
@@ -97,7 +97,7 @@ class VerdictKind(StrEnum):
     one with a more specific key has priority."""
 
 
-class RunVerdict(NamedTuple):
+class RunWarning(NamedTuple):
     """One warning about a run."""
 
     kind: str
@@ -169,33 +169,33 @@ class Category(StrEnum):
 
 
 CATEGORIES: dict[str, Category] = {
-    VerdictKind.FALL: Category.FATAL,
-    VerdictKind.DIVERGENCE: Category.FATAL,
-    VerdictKind.BOARD_DEATH: Category.FATAL,
-    VerdictKind.CONTROLLER_FAULT: Category.FATAL,
-    VerdictKind.SAFE_STATE: Category.LOST_POSTURE,
-    VerdictKind.OFF_REFERENCE: Category.LOST_POSTURE,
-    VerdictKind.SATURATION: Category.LOST_POSTURE,
-    VerdictKind.END_STOP: Category.LOST_POSTURE,
-    VerdictKind.STARVED_JOINT: Category.LOST_POSTURE,
-    VerdictKind.GROWING_SWAY: Category.LOST_POSTURE,
-    VerdictKind.CHATTER: Category.EXCEEDED_LIMIT,
-    VerdictKind.SOLE_EXCEEDED: Category.EXCEEDED_LIMIT,
-    VerdictKind.FOOT_SLIP: Category.EXCEEDED_LIMIT,
-    VerdictKind.WRONG_WINNER: Category.EXCEEDED_LIMIT,
-    VerdictKind.OVERLAPPING_LEASES: Category.EXCEEDED_LIMIT,
-    VerdictKind.SILENT_LINK: Category.EXCEEDED_LIMIT,
-    VerdictKind.OVERRUN: Category.EXCEEDED_LIMIT,
-    VerdictKind.EARLY_FRAMES: Category.EXCEEDED_LIMIT,
-    VerdictKind.BUS_OVERLOAD: Category.EXCEEDED_LIMIT,
-    VerdictKind.STARVED_LINK: Category.EXCEEDED_LIMIT,
-    VerdictKind.SHARED_IDENTIFIER: Category.EXCEEDED_LIMIT,
-    VerdictKind.FAILED_ELECTIONS: Category.CONSEQUENCE,
-    VerdictKind.UNDRIVEN_HOLDER: Category.CONSEQUENCE,
-    VerdictKind.ANKLE_LINK: Category.CONSEQUENCE,
-    VerdictKind.UNJUDGED_ELECTIONS: Category.UNTESTED,
-    VerdictKind.LOST_EVENT: Category.UNTESTED,
-    VerdictKind.LATE_FAULT: Category.UNTESTED,
-    VerdictKind.SUBSTITUTED_BOARD: Category.SUBSTITUTION,
+    WarningKind.FALL: Category.FATAL,
+    WarningKind.DIVERGENCE: Category.FATAL,
+    WarningKind.BOARD_DEATH: Category.FATAL,
+    WarningKind.CONTROLLER_FAULT: Category.FATAL,
+    WarningKind.SAFE_STATE: Category.LOST_POSTURE,
+    WarningKind.OFF_REFERENCE: Category.LOST_POSTURE,
+    WarningKind.SATURATION: Category.LOST_POSTURE,
+    WarningKind.END_STOP: Category.LOST_POSTURE,
+    WarningKind.STARVED_JOINT: Category.LOST_POSTURE,
+    WarningKind.GROWING_SWAY: Category.LOST_POSTURE,
+    WarningKind.CHATTER: Category.EXCEEDED_LIMIT,
+    WarningKind.SOLE_EXCEEDED: Category.EXCEEDED_LIMIT,
+    WarningKind.FOOT_SLIP: Category.EXCEEDED_LIMIT,
+    WarningKind.WRONG_WINNER: Category.EXCEEDED_LIMIT,
+    WarningKind.OVERLAPPING_LEASES: Category.EXCEEDED_LIMIT,
+    WarningKind.SILENT_LINK: Category.EXCEEDED_LIMIT,
+    WarningKind.OVERRUN: Category.EXCEEDED_LIMIT,
+    WarningKind.EARLY_FRAMES: Category.EXCEEDED_LIMIT,
+    WarningKind.BUS_OVERLOAD: Category.EXCEEDED_LIMIT,
+    WarningKind.STARVED_LINK: Category.EXCEEDED_LIMIT,
+    WarningKind.SHARED_IDENTIFIER: Category.EXCEEDED_LIMIT,
+    WarningKind.FAILED_ELECTIONS: Category.CONSEQUENCE,
+    WarningKind.UNDRIVEN_HOLDER: Category.CONSEQUENCE,
+    WarningKind.ANKLE_LINK: Category.CONSEQUENCE,
+    WarningKind.UNJUDGED_ELECTIONS: Category.UNTESTED,
+    WarningKind.LOST_EVENT: Category.UNTESTED,
+    WarningKind.LATE_FAULT: Category.UNTESTED,
+    WarningKind.SUBSTITUTED_BOARD: Category.SUBSTITUTION,
 }
 """The category of each kind, unless the run shows a more specific one, such as `AT_REST`."""

@@ -29,7 +29,7 @@ from decmesh.scenario.timers import free_drift_ppm, leases_can_overlap
 from decmesh.verdict.records.follow_up import FollowUp
 from decmesh.verdict.records.follow_up_policy import can_continue, can_follow
 from decmesh.verdict.records.judgement import Reason, problem_reason
-from decmesh.verdict.records.kinds import RunVerdict, VerdictKind
+from decmesh.verdict.records.kinds import RunWarning, WarningKind
 from decmesh.verdict.rules.detection import overlapping_leases
 from decmesh.verdict.rules.durations import lasting_end
 from decmesh.verdict.rules.election_verdict import KIND, is_never_whole
@@ -45,7 +45,7 @@ PERIOD_TICKS = 100
 """A longer period gets smaller skews, so that slips do not become more frequent per epoch."""
 SLIP_SHARE = 0.01
 """The share of a sound robot's elections that faster drift may fail with gossip."""
-Failures = tuple[RunVerdict, ...] | UnsetType
+Failures = tuple[RunWarning, ...] | UnsetType
 
 
 def needs_repeat(metrics: RunMetrics) -> bool:
@@ -102,7 +102,7 @@ def with_repeat(
     reasons: list[Reason], follow_up: FollowUp | None, allow: Collection[str]
 ) -> list[Reason]:
     """Add the failures that only the repeat has. They are failures of the follow-up."""
-    if follow_up is None or VerdictKind.LATE_FAULT in allow:
+    if follow_up is None or WarningKind.LATE_FAULT in allow:
         return reasons
     known = {(each.category, each.kind) for each in (*reasons, *follow_up.reasons)}
     found = map(problem_reason, follow_up.without_faults or ())
@@ -123,7 +123,7 @@ def _judged(repeat: RunMetrics, robot: Scenario, *, is_faster: bool) -> Failures
         method += ", once the clocks had drifted"
     remedy = _remedy(robot)
     found = (
-        RunVerdict(kind, f"{text} {method}", advice=remedy)
+        RunWarning(kind, f"{text} {method}", advice=remedy)
         for kind, text in _problems(repeat, tolerated)
     )
     return tuple(found) or UNSET
@@ -135,8 +135,8 @@ def _problems(repeat: RunMetrics, tolerated: int) -> Iterator[tuple[str, str]]:
             yield KIND, "elections excluded a board"
         elif repeat.failed_elections > tolerated:
             yield KIND, f"{repeat.failed_elections:,} of {repeat.election_count:,} elections failed"
-    for verdict in overlapping_leases(repeat):
-        yield verdict.kind, "two leaders overlapped"
+    for warning in overlapping_leases(repeat):
+        yield warning.kind, "two leaders overlapped"
 
 
 def _has_unexplained_failures(metrics: RunMetrics) -> bool:

@@ -32,9 +32,9 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.messages.remedies import LONGER_RUN
 from decmesh.scenario.user_code.inventory import CustomCode
 from decmesh.verdict.records.follow_up import FollowUp
-from decmesh.verdict.records.kinds import RunVerdict, VerdictKind
+from decmesh.verdict.records.kinds import RunWarning, WarningKind
 from decmesh.verdict.repeats.driven_motion import is_driven
-from decmesh.verdict.rules.detection import fall_verdicts, posture_verdicts, sway_verdicts
+from decmesh.verdict.rules.detection import fall_warnings, posture_warnings, sway_warnings
 from decmesh.verdict.rules.late_elections import with_final_stretches
 from decmesh.verdict.rules.open_faults import followed_s
 from decmesh.work_count import expect_ticks
@@ -88,7 +88,7 @@ class _Extension:
     custom: CustomParts | None
     earlier_deg: float = inf
     """The size of the previous stage's sway."""
-    growth: RunVerdict | None = None
+    growth: RunWarning | None = None
     """The large growth that a later stage may withdraw (rule 7). It stays in `found` until then."""
 
     def decide(self, longer: RunMetrics, error: str | None, *, is_last: bool) -> FollowUp | None:
@@ -102,7 +102,7 @@ class _Extension:
             if self.growth is None:
                 self.growth = problems[0]
                 return None
-        if self.found.problems and not any(sway_verdicts(longer)):
+        if self.found.problems and not any(sway_warnings(longer)):
             self.found = _without_growth(self.found)
         if error:
             return self.found.noting(f"the follow-up ended before the sway had settled: {error}")
@@ -119,7 +119,7 @@ class _Extension:
         self.earlier_deg = inf if sway is None else sway.size_deg
         judged = _at_limit(found, sway, is_early=not is_last, is_slow=self.is_slow)
         if not (is_last or (self.is_slow and (growth or not may_grow))):
-            passes = not (may_grow or growth or judged.open_sway or any(sway_verdicts(longer)))
+            passes = not (may_grow or growth or judged.open_sway or any(sway_warnings(longer)))
             return judged if self.may_pass_early and passes else None
         if not judged.open_sway:
             is_calm = has_stopped and (is_last or not may_grow)
@@ -132,10 +132,10 @@ class _Extension:
 def _may_be_planned(longer: RunMetrics) -> bool:
     """Return whether a growth can be a movement of a custom law, which keeps the posture."""
     has_law = CustomCode.of(longer.trajectory.scenario).has_control_law
-    return has_law and not any(chain(fall_verdicts(longer), posture_verdicts(longer)))
+    return has_law and not any(chain(fall_warnings(longer), posture_warnings(longer)))
 
 
-def _planned(found: FollowUp, growth: RunVerdict | None) -> FollowUp:
+def _planned(found: FollowUp, growth: RunWarning | None) -> FollowUp:
     """Withdraw the growth of a robot that has stopped, if there was one (rule 7)."""
     if growth is None:
         return found
@@ -146,7 +146,7 @@ def _planned(found: FollowUp, growth: RunVerdict | None) -> FollowUp:
 
 
 def _without_growth(found: FollowUp) -> FollowUp:
-    others = (each for each in found.problems if each.kind != VerdictKind.GROWING_SWAY)
+    others = (each for each in found.problems if each.kind != WarningKind.GROWING_SWAY)
     return structs.replace(found, problems=tuple(others))
 
 
@@ -163,10 +163,10 @@ def _driven_note(longer: RunMetrics, sway: Sway | None, custom: CustomParts | No
     )
 
 
-def late_problems(longer: RunMetrics) -> tuple[RunVerdict, ...]:
+def late_problems(longer: RunMetrics) -> tuple[RunWarning, ...]:
     """Return the fall or the large growth of a run. Noise may swing by `NOISY_RAD` in all."""
     large_rad = NOISY_RAD / 2.0 if is_noisy(longer.trajectory.scenario) else LARGE_RAD
-    return tuple(fall_verdicts(longer)) or tuple(sway_verdicts(longer, only_from_rad=large_rad))
+    return tuple(fall_warnings(longer)) or tuple(sway_warnings(longer, only_from_rad=large_rad))
 
 
 def _at_limit(

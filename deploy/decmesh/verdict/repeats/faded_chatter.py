@@ -10,7 +10,7 @@ from msgspec import UNSET, structs
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.verdict.records.follow_up import FollowUp
 from decmesh.verdict.records.follow_up_policy import can_continue
-from decmesh.verdict.records.kinds import RunVerdict, VerdictKind
+from decmesh.verdict.records.kinds import RunWarning, WarningKind
 
 
 def decide_chatter(
@@ -36,6 +36,6 @@ def decide_chatter(
     return structs.replace(found, problems=problems, chatter_faded=has_faded or UNSET), ends
 
 
-def without_chatter(warnings: Iterable[RunVerdict]) -> list[RunVerdict]:
+def without_chatter(warnings: Iterable[RunWarning]) -> list[RunWarning]:
     """Return the warnings of other kinds."""
-    return [warning for warning in warnings if warning.kind != VerdictKind.CHATTER]
+    return [warning for warning in warnings if warning.kind != WarningKind.CHATTER]

@@ -21,9 +21,9 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.user_code.inventory import CustomCode
 from decmesh.user_files.protected_files import has_interfered, has_withheld
 from decmesh.verdict.records.follow_up import FollowUp, ObstacleKind
-from decmesh.verdict.records.kinds import CATEGORIES, Category, VerdictKind
+from decmesh.verdict.records.kinds import CATEGORIES, Category, WarningKind
 from decmesh.verdict.repeats.repeatability import Reproduction
-from decmesh.verdict.rules.detection import verdicts
+from decmesh.verdict.rules.detection import detected_warnings
 
 ONLY_IN_REPEAT = (
     "this was seen only in a repeat, whose protection of your files can cause it; keep the code's"
@@ -42,9 +42,9 @@ def unless_failed_repeat(
     """Apply rule 1. Call it within the repeat."""
     problems, obstacle = [*found.problems, *(found.without_faults or ())], found.obstacle
     if found.obstacle_kind is ObstacleKind.UNREPEATED and reproduction.repeat is not None:
-        problems, obstacle = verdicts(RunMetrics(reproduction.repeat)), None
+        problems, obstacle = detected_warnings(RunMetrics(reproduction.repeat)), None
         problems = [each for each in problems if CATEGORIES[each.kind] is Category.FATAL]
-    crash = next((e.message for e in problems if e.kind == VerdictKind.CONTROLLER_FAULT), None)
+    crash = next((e.message for e in problems if e.kind == WarningKind.CONTROLLER_FAULT), None)
     others = (
         each.finding
         for each in problems

@@ -26,7 +26,7 @@ from decmesh.verdict.records.follow_up import UNREPEATED, FollowUp, ObstacleKind
 from decmesh.verdict.records.follow_up_policy import FollowUpPlan, can_follow
 from decmesh.verdict.records.gates import FAILURES
 from decmesh.verdict.records.judgement import beyond
-from decmesh.verdict.records.kinds import CATEGORIES, Category, RunVerdict, VerdictKind
+from decmesh.verdict.records.kinds import CATEGORIES, Category, RunWarning, WarningKind
 from decmesh.verdict.repeats.custom_repeat import HUNG, Folder, call_again, reproduction_timeout_s
 from decmesh.verdict.repeats.edited_inputs import withdrawn_if_edited
 from decmesh.verdict.repeats.election_repeat import Failures, failures_without_faults, repeat_ticks
@@ -40,7 +40,7 @@ from decmesh.verdict.repeats.failed_repeat import (
 from decmesh.verdict.repeats.links_repeat import failures_without_events
 from decmesh.verdict.repeats.recovery_repeat import hidden_failures, unrecovered_elections
 from decmesh.verdict.repeats.repeatability import Reproduction, first_difference, repeats_motion
-from decmesh.verdict.rules.detection import verdicts
+from decmesh.verdict.rules.detection import detected_warnings
 from decmesh.verdict.rules.durations import longest_test_ticks, settling_ends
 from decmesh.verdict.rules.election_verdict import unexcused_elections
 from decmesh.verdict.rules.late_elections import (
@@ -194,7 +194,7 @@ class _Repeats:
             is_predicted=self.metrics.has_unprovoked_election_failures,
         )
 
-    def _without_events(self) -> tuple[RunVerdict, ...]:
+    def _without_events(self) -> tuple[RunWarning, ...]:
         run = self.metrics.trajectory
         return failures_without_events(run, self.facts, self.custom, self.launched)
 
@@ -258,9 +258,9 @@ def _isolated(
 
 def _other_failures(found: FollowUp, metrics: RunMetrics) -> set[str]:
     """Return the kinds of the failures so far that no further stage can withdraw."""
-    kinds = {problem.kind for problem in found.problems} - {VerdictKind.GROWING_SWAY}
+    kinds = {problem.kind for problem in found.problems} - {WarningKind.GROWING_SWAY}
     if metrics.oscillations.joints and not found.chatter_faded:
-        kinds.add(VerdictKind.CHATTER)
+        kinds.add(WarningKind.CHATTER)
     return kinds
 
 
@@ -306,7 +306,7 @@ def _judged(
 
 def _problems(
     metrics: RunMetrics, longer: RunMetrics, plan: FollowUpPlan, custom: CustomParts
-) -> tuple[RunVerdict, ...]:
+) -> tuple[RunWarning, ...]:
     """Return the failures that only the longer run has. A fatal one hides the others."""
     scenario, problems = longer.trajectory.scenario, beyond(_failures(longer), plan.known)
     if fatal := tuple(each for each in problems if CATEGORIES[each.kind] is Category.FATAL):
@@ -365,5 +365,7 @@ def _ignored_later(own: Trajectory, longer: Trajectory) -> tuple[IgnoredFault, .
     )
 
 
-def _failures(metrics: RunMetrics) -> list[RunVerdict]:
-    return [verdict for verdict in verdicts(metrics) if CATEGORIES[verdict.kind] in FAILURES]
+def _failures(metrics: RunMetrics) -> list[RunWarning]:
+    return [
+        warning for warning in detected_warnings(metrics) if CATEGORIES[warning.kind] in FAILURES
+    ]

@@ -31,7 +31,7 @@ from decmesh.tabular.confidence import is_most
 from decmesh.upgrade.origin import Origin
 from decmesh.verdict.records.follow_up_policy import can_continue
 from decmesh.verdict.records.judgement import Reason
-from decmesh.verdict.records.kinds import Category, RunVerdict
+from decmesh.verdict.records.kinds import Category, RunWarning
 from decmesh.verdict.repeats.lockstep_repeat import in_lockstep
 from decmesh.verdict.rules.election_verdict import KIND, links_fail_most, named_legs
 from module_agent.assembly import CustomParts
@@ -62,7 +62,7 @@ def needs_links_repeat(metrics: RunMetrics) -> bool:
 
 def failures_without_events(
     run: Trajectory, facts: dict[str, Any], custom: CustomParts, launched: Scenario | None
-) -> tuple[RunVerdict, ...]:
+) -> tuple[RunWarning, ...]:
     """Simulate the repeat. `launched` has the paths of the custom code, which a recording lacks."""
     scenario = with_only_links(run.scenario, lasting_links(run))
     scenario = replace(scenario, failsafe=Origin(facts).failsafe(run.scenario, 0))
@@ -73,7 +73,7 @@ def failures_without_events(
     longer = lengthened(located, ticks) if ticks > located.run.ticks else located
     repeat = RunMetrics(repeat_simulation(longer, custom).until(ticks))
     return tuple(
-        RunVerdict(
+        RunWarning(
             KIND,
             f"{prefix}{leg.failed_elections:,} of {leg.election_count:,} elections failed on these"
             " links without any event",
@@ -84,7 +84,7 @@ def failures_without_events(
     )
 
 
-def links_reasons(metrics: RunMetrics, failures: tuple[RunVerdict, ...] | None) -> list[Reason]:
+def links_reasons(metrics: RunMetrics, failures: tuple[RunWarning, ...] | None) -> list[Reason]:
     """Judge a run that needs the repeat by its `failures`, which are None if it got none."""
     if failures is not None:
         return [Reason.of(each)._replace(category=Category.FAULTY_ELECTIONS) for each in failures]

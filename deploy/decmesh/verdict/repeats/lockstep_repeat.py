@@ -24,7 +24,7 @@ from decmesh.verdict.repeats.custom_repeat import (
     repeat_timeout_s,
     with_note_printed,
 )
-from decmesh.verdict.rules.detection import verdicts
+from decmesh.verdict.rules.detection import detected_warnings
 from decmesh.verdict.rules.reasons import run_reasons
 from module_agent.assembly import CustomParts
 from protocol.process.streams import one_line
@@ -54,7 +54,7 @@ def repeat_in_lockstep(
             return _obstructed(error)
         kinds = (
             reason.kind
-            for reason in run_reasons(repeat, verdicts(repeat), (), (), None)
+            for reason in run_reasons(repeat, detected_warnings(repeat), (), (), None)
             if reason.category in FAILURES or reason.category is Category.FAULTY_ELECTIONS
         )
         return LockstepRepeat(tuple(dict.fromkeys(filter(None, kinds))))

@@ -10,7 +10,7 @@ from decmesh.recording.repeats import simulated_again
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.lengthening import can_last
 from decmesh.tabular.columns import Flags
-from decmesh.verdict.records.kinds import RunVerdict
+from decmesh.verdict.records.kinds import RunWarning
 from decmesh.verdict.rules.durations import lasting_end, timed_end
 from decmesh.verdict.rules.election_verdict import (
     certain_loss,
@@ -31,7 +31,7 @@ UNIMPAIRED = LinkChange((), {name: getattr(PERFECT, name) for name in (*LOSSES, 
 """The command that ends loss and delay on all links, and heals no cut."""
 
 
-def unrecovered_elections(longer: RunMetrics, custom: CustomParts | None) -> list[RunVerdict]:
+def unrecovered_elections(longer: RunMetrics, custom: CustomParts | None) -> list[RunWarning]:
     """Return the warning about the custom elections of a first stage (rules 2, 3 and 5).
 
     `custom` builds the code of the repeat; None if the run cannot be repeated.
@@ -69,7 +69,7 @@ def unrecovered_elections(longer: RunMetrics, custom: CustomParts | None) -> lis
     return found
 
 
-def hidden_failures(longer: RunMetrics, custom: CustomParts | None) -> list[RunVerdict]:
+def hidden_failures(longer: RunMetrics, custom: CustomParts | None) -> list[RunWarning]:
     """Return the warning about custom elections that fail without the faults too (rule 4)."""
     scenario = longer.trajectory.scenario
     if custom is None or not scenario.has_custom_election or is_never_whole(longer):
@@ -82,7 +82,7 @@ def hidden_failures(longer: RunMetrics, custom: CustomParts | None) -> list[RunV
     return _failures_of_repeat(fault_free, custom, "without faults")
 
 
-def _failures_of_repeat(scenario: Scenario, custom: CustomParts, method: str) -> list[RunVerdict]:
+def _failures_of_repeat(scenario: Scenario, custom: CustomParts, method: str) -> list[RunWarning]:
     return [
         each._replace(finding=f"{each.finding}, in a repeat {method}")
         for each in unrecovered_elections(RunMetrics(simulated_again(scenario, custom)), None)

@@ -11,7 +11,7 @@ from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import Simulation
 from decmesh.verdict.records.follow_up import FollowUp, LockstepRepeat
 from decmesh.verdict.records.follow_up_policy import FollowUpPlan, can_follow
-from decmesh.verdict.records.kinds import RunVerdict
+from decmesh.verdict.records.kinds import RunWarning
 from decmesh.verdict.repeats.custom_repeat import NoCopyError
 from decmesh.verdict.repeats.follow_up_run import OBSTACLES, Continued, simulate_follow_up
 from decmesh.verdict.repeats.links_repeat import failures_without_events
@@ -68,7 +68,7 @@ class Repeater:
 
     def without_events(
         self, run: RunMetrics, facts: dict[str, Any]
-    ) -> tuple[RunVerdict, ...] | None:
+    ) -> tuple[RunWarning, ...] | None:
         """Return the failures in the `links_repeat` of built-in boards; None if it cannot run."""
         try:
             return failures_without_events(run.trajectory, facts, self._custom, None)

@@ -17,7 +17,7 @@ from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.time_range import EXCERPT
 from decmesh.recording.trajectory import Trajectory
 from decmesh.verdict.records.judgement import UNFINISHED_ENDINGS
-from decmesh.verdict.records.kinds import Category, RunVerdict, VerdictKind
+from decmesh.verdict.records.kinds import Category, RunWarning, WarningKind
 from decmesh.verdict.records.requirement_result import RequirementResult
 from plant_server.session.record import NATURAL_ENDINGS
 from protocol.counts import counted
@@ -98,7 +98,7 @@ CAVEATS = {
 
 def run_caveats(
     run: RunMetrics,
-    warnings: Iterable[RunVerdict],
+    warnings: Iterable[RunWarning],
     *,
     falls_later: bool = False,
     allow: Collection[str] = (),
@@ -109,11 +109,11 @@ def run_caveats(
     applies = {
         "time-loss": run.time_loss is not None,
         **{f"{side}-time-loss": leg.time_loss is not None for side, leg in run.legs.items()},
-        "substituted-board": VerdictKind.SUBSTITUTED_BOARD in kinds.difference(allow),
-        "board-death": VerdictKind.BOARD_DEATH in kinds,
-        "controller-fault": VerdictKind.CONTROLLER_FAULT in kinds,
+        "substituted-board": WarningKind.SUBSTITUTED_BOARD in kinds.difference(allow),
+        "board-death": WarningKind.BOARD_DEATH in kinds,
+        "controller-fault": WarningKind.CONTROLLER_FAULT in kinds,
         "ignored-fault": bool(run.trajectory.ignored_faults)
-        and VerdictKind.LOST_EVENT not in allow,
+        and WarningKind.LOST_EVENT not in allow,
         "no-outage": bool(run.fault_log.missed_outages),
         **{
             f"no-{side}-outage": bool(leg.fault_log.missed_outages)
@@ -128,7 +128,7 @@ def run_caveats(
         "later-fall": falls_later,
     }
     names = (name for name, is_found in applies.items() if is_found)
-    return with_later_fall(names, is_allowed=VerdictKind.LATE_FAULT in allow)
+    return with_later_fall(names, is_allowed=WarningKind.LATE_FAULT in allow)
 
 
 def open_caveats(measures: Iterable[str]) -> list[str]:

@@ -1,6 +1,6 @@
 """The warnings of a run. Terminal, summary, report, `Result` and studies all take them from here.
 
-To add one, add a `VerdictKind`, and append a function that yields it to `CHECKS`. If a summary or
+To add one, add a `WarningKind`, and append a function that yields it to `CHECKS`. If a summary or
 report shows its numbers too, compute them in `RunMetrics`.
 """
 
@@ -46,7 +46,7 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.messages.clock_notes import free_timer_remedy
 from decmesh.scenario.messages.remedies import LONGER_RUN
 from decmesh.tabular.column_statistics import matching_rows
-from decmesh.verdict.records.kinds import RunVerdict, VerdictKind, clauses
+from decmesh.verdict.records.kinds import RunWarning, WarningKind, clauses
 from decmesh.verdict.rules.election_verdict import certain_loss
 from decmesh.verdict.rules.fall_cause import collapse_cause, fall_cause
 from decmesh.verdict.rules.safe_state import safe_boards
@@ -64,43 +64,43 @@ SLIP_MAX = 0.02
 """Fraction of the sole's length. Soft contacts let a foot creep by less."""
 
 
-def verdicts(metrics: RunMetrics) -> list[RunVerdict]:
+def detected_warnings(metrics: RunMetrics) -> list[RunWarning]:
     """Return the warnings about a run's own ticks, except lost events, in the order of `CHECKS`."""
     scoped = metrics.trajectory.scoped
     return [
-        verdict if check in OF_WHOLE_RUN else verdict._replace(finding=scoped(verdict.finding))
+        warning if check in OF_WHOLE_RUN else warning._replace(finding=scoped(warning.finding))
         for check in CHECKS
-        for verdict in check(metrics)
+        for warning in check(metrics)
     ]
 
 
-def _substitution(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _substitution(metrics: RunMetrics) -> Iterator[RunWarning]:
     if joints := metrics.trajectory.substituted:
         fix = "decmesh test and decmesh run without --twin start it"
-        yield RunVerdict(VerdictKind.SUBSTITUTED_BOARD.value, substitution_text(joints), advice=fix)
+        yield RunWarning(WarningKind.SUBSTITUTED_BOARD.value, substitution_text(joints), advice=fix)
     for reference in metrics.trajectory.scenario.rig.overridden_controllers:
         finding = f"{reference} runs on no board, because another controller has priority"
         fix = (
             "set it for the board itself, e.g. as board.hip.controller or board.left_hip.controller"
         )
-        yield RunVerdict(VerdictKind.SUBSTITUTED_BOARD.value, finding, advice=fix)
+        yield RunWarning(WarningKind.SUBSTITUTED_BOARD.value, finding, advice=fix)
 
 
-def fall_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def fall_warnings(metrics: RunMetrics) -> Iterator[RunWarning]:
     """Yield the warning about a fall, a collapse or a divergence."""
     run = metrics.trajectory
     when = _at(run, run.end_tick)
     if run.ending == FELL:
         causes = tuple(filter(None, [fall_cause(run), *_not_reached(run)]))
-        yield RunVerdict(VerdictKind.FALL.value, f"the body fell {when}", causes=causes)
+        yield RunWarning(WarningKind.FALL.value, f"the body fell {when}", causes=causes)
     if collapse := metrics.collapse:
         verb = "had already collapsed" if run.may_be_earlier(collapse.tick) else "collapsed"
         finding = f"the body {verb} {_at(run, collapse.tick)}"
         cause = collapse_cause(run, collapse)
-        yield RunVerdict(VerdictKind.FALL.value, finding, collapse.joint, (cause,))
+        yield RunWarning(WarningKind.FALL.value, finding, collapse.joint, (cause,))
     if run.ending == DIVERGED:
         finding, fix = f"the integration diverged {when}", divergence_fix(run)
-        yield RunVerdict(VerdictKind.DIVERGENCE.value, finding, None, _not_reached(run), fix)
+        yield RunWarning(WarningKind.DIVERGENCE.value, finding, None, _not_reached(run), fix)
 
 
 def divergence_fix(run: Trajectory) -> str:
@@ -119,7 +119,7 @@ def _not_reached(run: Trajectory) -> tuple[str, ...]:
 
 
 def lost_events(metrics: RunMetrics) -> Iterator[LostEvent]:
-    """Yield the warnings about events without effect. They keep their fault, unlike `verdicts`."""
+    """Yield the warnings about events without effect. They keep their fault, unlike a warning."""
     run = metrics.trajectory
     yield from metrics.fault_log.lost
     yield from (ignored_fault_warning(run.scenario, fault) for fault in run.ignored_faults)
@@ -128,12 +128,12 @@ def lost_events(metrics: RunMetrics) -> Iterator[LostEvent]:
         yield from early_fault_warnings(run, metrics.plugs)
 
 
-def lost_warning(lost: LostEvent) -> RunVerdict:
+def lost_warning(lost: LostEvent) -> RunWarning:
     """Return one of the `lost_events` as a plain warning."""
-    return RunVerdict(VerdictKind.LOST_EVENT.value, lost.finding, lost.joint, advice=lost.advice)
+    return RunWarning(WarningKind.LOST_EVENT.value, lost.finding, lost.joint, advice=lost.advice)
 
 
-def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def posture_warnings(metrics: RunMetrics) -> Iterator[RunWarning]:
     """Yield the warnings about lost postures, unless a fall or a divergence ended the run."""
     run = metrics.trajectory
     if run.ending in (FELL, DIVERGED):
@@ -149,25 +149,25 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
             f"{', in the end with no board driving it' if undriven else ''}"
         )
         causes = part_faults(run, [joint], from_s, until_s)
-        yield RunVerdict(VerdictKind.OFF_REFERENCE.value, message, joint, causes)
+        yield RunWarning(WarningKind.OFF_REFERENCE.value, message, joint, causes)
     for kind, where, stays in (
-        (VerdictKind.SATURATION, "at its torque limit", saturated_joints(joints)),
-        (VerdictKind.END_STOP, "on its end stop", stopped_joints(joints)),
+        (WarningKind.SATURATION, "at its torque limit", saturated_joints(joints)),
+        (WarningKind.END_STOP, "on its end stop", stopped_joints(joints)),
     ):
         for stay in stays:
             message = (
                 f"{stay.joint} stayed {where} from {stay.from_s:.2f} s to {stay.until_s:.2f} s"
             )
             causes = part_faults(run, [stay.joint], stay.from_s, stay.until_s)
-            yield RunVerdict(kind.value, message, stay.joint, causes)
+            yield RunWarning(kind.value, message, stay.joint, causes)
     legs = [leg.sampled_joints for leg in metrics.legs.values()]
     for starved in chain.from_iterable(starved_joints(leg, run) for leg in legs or [joints]):
         causes = part_faults(run, run.joints, starved.from_s, starved.until_s)
         message = starvation_line(starved)
-        yield RunVerdict(VerdictKind.STARVED_JOINT.value, message, starved.joint, causes)
+        yield RunWarning(WarningKind.STARVED_JOINT.value, message, starved.joint, causes)
 
 
-def _safe_boards(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _safe_boards(metrics: RunMetrics) -> Iterator[RunWarning]:
     run = metrics.trajectory
     in_legs = [safe_boards(leg.trajectory) for leg in metrics.legs.values()]
     others = safe_boards(run, run.scenario.holders if in_legs else None)
@@ -178,23 +178,23 @@ def _safe_boards(metrics: RunMetrics) -> Iterator[RunVerdict]:
         finding = f"{joint} rejected its readings and did not drive from {from_s:.2f} s to {until}"
         if not causes:
             finding += ", although no injected fault was active"
-        yield RunVerdict(VerdictKind.SAFE_STATE.value, finding, joint, causes)
+        yield RunWarning(WarningKind.SAFE_STATE.value, finding, joint, causes)
 
 
-def _deaths(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _deaths(metrics: RunMetrics) -> Iterator[RunWarning]:
     run = metrics.trajectory
     for joint, tick, reason in run.lost.deaths:
         message = f"{joint} {'died' if reason == DIED else 'timed out'} {_at(run, tick)}"
-        yield RunVerdict(VerdictKind.BOARD_DEATH.value, message, joint)
+        yield RunWarning(WarningKind.BOARD_DEATH.value, message, joint)
 
 
-def _silent_boards(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _silent_boards(metrics: RunMetrics) -> Iterator[RunWarning]:
     for joint, from_s in silent_boards(metrics.trajectory):
         message = f"{joint} sent no torque from {from_s:.2f} s to the end"
-        yield RunVerdict(VerdictKind.BOARD_DEATH.value, message, joint)
+        yield RunWarning(WarningKind.BOARD_DEATH.value, message, joint)
 
 
-def _silent_links(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _silent_links(metrics: RunMetrics) -> Iterator[RunWarning]:
     outages: dict[str, list[SilentLink]] = {}
     for outage in metrics.realtime_times.silent_links if metrics.realtime_times else ():
         outages.setdefault(outage.link, []).append(outage)
@@ -206,23 +206,23 @@ def _silent_links(metrics: RunMetrics) -> Iterator[RunVerdict]:
         message += f" and {ending} {longest.until_s:.2f} s"
         if times > 1:
             message += f" (the longest of {times} outages)"
-        yield RunVerdict(VerdictKind.SILENT_LINK.value, message)
+        yield RunWarning(WarningKind.SILENT_LINK.value, message)
 
 
-def _faults(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _faults(metrics: RunMetrics) -> Iterator[RunWarning]:
     run = metrics.trajectory
     for joint, tick, code, text in run.lost.faults:
         fault, error = f"fault {code} ({FaultCode(code).label})", "".join(text.splitlines()[:1])
         message = f"{joint} failed {_at(run, tick)}: {fault}, {error}{_location(text)}"
-        yield RunVerdict(VerdictKind.CONTROLLER_FAULT.value, message, joint)
+        yield RunWarning(WarningKind.CONTROLLER_FAULT.value, message, joint)
 
 
-def _non_finite_torques(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _non_finite_torques(metrics: RunMetrics) -> Iterator[RunWarning]:
     run = metrics.trajectory
     for board in metrics.degraded:
         message = f"{board.joint} commanded a non-finite torque in {_ticks(board.ticks)}"
         message += f", first {_at(run, board.tick)}"
-        yield RunVerdict(VerdictKind.CONTROLLER_FAULT.value, message, board.joint)
+        yield RunWarning(WarningKind.CONTROLLER_FAULT.value, message, board.joint)
 
 
 def _location(fault_text: str) -> str:
@@ -237,7 +237,7 @@ def _location(fault_text: str) -> str:
     return ", at " + ", called from ".join(map(":".join, dict.fromkeys([frames[0], custom])))
 
 
-def _overruns(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _overruns(metrics: RunMetrics) -> Iterator[RunWarning]:
     run = metrics.trajectory
     for joint, load in run.mcu.items():
         if load.first_overrun_tick is not None:
@@ -248,10 +248,10 @@ def _overruns(metrics: RunMetrics) -> Iterator[RunVerdict]:
                 f"{joint} overran {load.overruns:,} of {_ticks(load.ticks)}, first"
                 f" {_at(run, load.first_overrun_tick)}"
             )
-            yield RunVerdict(VerdictKind.OVERRUN.value, message, joint, (detail,))
+            yield RunWarning(WarningKind.OVERRUN.value, message, joint, (detail,))
 
 
-def _early_frames(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _early_frames(metrics: RunMetrics) -> Iterator[RunWarning]:
     run = metrics.trajectory
     if (bus := run.scenario.bus) is None or run.scenario.has_step_boards:
         return
@@ -263,12 +263,12 @@ def _early_frames(metrics: RunMetrics) -> Iterator[RunVerdict]:
                 f"{joint} computed for up to {busy_ms:g} ms, but its frames were queued at"
                 f" bus.ready_ms = {bus.ready_s * 1e3:g}"
             )
-            yield RunVerdict(
-                VerdictKind.EARLY_FRAMES.value, message, joint, advice=f"increase {fix}"
+            yield RunWarning(
+                WarningKind.EARLY_FRAMES.value, message, joint, advice=f"increase {fix}"
             )
 
 
-def bus_overload(metrics: RunMetrics, fix: str) -> RunVerdict:
+def bus_overload(metrics: RunMetrics, fix: str) -> RunWarning:
     """Describe the frames that a run's bus has dropped. `fix` is the remedy for built-in boards."""
     bus = metrics.bus
     assert bus is not None
@@ -277,10 +277,10 @@ def bus_overload(metrics: RunMetrics, fix: str) -> RunVerdict:
         message += f", on {', '.join(dict.fromkeys(lines))}"
     if metrics.trajectory.scenario.has_step_boards:
         fix = "send fewer or shorter frames, or raise the bit rate"
-    return RunVerdict(VerdictKind.BUS_OVERLOAD.value, message, advice=fix)
+    return RunWarning(WarningKind.BUS_OVERLOAD.value, message, advice=fix)
 
 
-def _bus(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _bus(metrics: RunMetrics) -> Iterator[RunWarning]:
     if (bus := metrics.bus) is None:
         return
     if bus.dropped:
@@ -289,10 +289,10 @@ def _bus(metrics: RunMetrics) -> Iterator[RunVerdict]:
         if link.starved:
             name = f"{link.sender} → {link.receiver}"
             message = f"the bus starved link {name} for {link.gap_max_ms:,g} ms"
-            yield RunVerdict(VerdictKind.STARVED_LINK.value, message, link.receiver)
+            yield RunWarning(WarningKind.STARVED_LINK.value, message, link.receiver)
 
 
-def _shared_identifiers(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _shared_identifiers(metrics: RunMetrics) -> Iterator[RunWarning]:
     run = metrics.trajectory
     for identifier, senders in run.bus.shared_identifiers.items() if run.bus else ():
         joints = ", ".join(run.scenario.joints[sender] for sender in senders)
@@ -301,10 +301,10 @@ def _shared_identifiers(metrics: RunMetrics) -> Iterator[RunVerdict]:
             " a real bus"
         )
         fix = "give each board its own identifiers"
-        yield RunVerdict(VerdictKind.SHARED_IDENTIFIER.value, message, advice=fix)
+        yield RunWarning(WarningKind.SHARED_IDENTIFIER.value, message, advice=fix)
 
 
-def sway_verdicts(metrics: RunMetrics, only_from_rad: float | None = None) -> Iterator[RunVerdict]:
+def sway_warnings(metrics: RunMetrics, only_from_rad: float | None = None) -> Iterator[RunWarning]:
     """Yield the warning about a growing sway. `only_from_rad` asks for a large growth."""
     run = metrics.trajectory
     if run.ending in (FELL, DIVERGED):
@@ -318,28 +318,28 @@ def sway_verdicts(metrics: RunMetrics, only_from_rad: float | None = None) -> It
             f"{growth.from_s:g} s and {growth.until_s:g} s"
         )
         causes = part_faults(run, run.joints, growth.from_s, growth.until_s)
-        yield RunVerdict(VerdictKind.GROWING_SWAY.value, message, causes=causes)
+        yield RunWarning(WarningKind.GROWING_SWAY.value, message, causes=causes)
 
 
-def _chatter(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _chatter(metrics: RunMetrics) -> Iterator[RunWarning]:
     if joints := metrics.oscillations.joints:
         end_s = metrics.trajectory.end_tick * metrics.trajectory.tick_s
         finding, *others = chatter_clauses(joints, end_s)
-        yield RunVerdict(VerdictKind.CHATTER.value, finding, causes=tuple(others))
+        yield RunWarning(WarningKind.CHATTER.value, finding, causes=tuple(others))
 
 
-def _sole(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _sole(metrics: RunMetrics) -> Iterator[RunWarning]:
     if metrics.feet:
         return
-    run, kind = metrics.trajectory, VerdictKind.SOLE_EXCEEDED.value
+    run, kind = metrics.trajectory, WarningKind.SOLE_EXCEEDED.value
     if findings := list(_sole_findings(metrics)):
-        yield RunVerdict(kind, findings[0], causes=tuple(findings[1:]))
+        yield RunWarning(kind, findings[0], causes=tuple(findings[1:]))
     elif point_m := toppling_capture_m(run, metrics.samples, sole_of(run), metrics.contact.cop_m):
         finding = (
             "the body was toppling when the run ended: stopping it needed a sole of"
             f" {100 * abs(point_m):,.1f} cm {'ahead of' if point_m > 0.0 else 'behind'} the ankle"
         )
-        yield RunVerdict(kind, finding, advice=LONGER_RUN)
+        yield RunWarning(kind, finding, advice=LONGER_RUN)
 
 
 def _sole_findings(metrics: RunMetrics) -> Iterator[str]:
@@ -373,7 +373,7 @@ def _sole_findings(metrics: RunMetrics) -> Iterator[str]:
             )
 
 
-def _slip(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _slip(metrics: RunMetrics) -> Iterator[RunWarning]:
     run, sole = metrics.trajectory, metrics.trajectory.scenario.boards[0].foot
     if run.foot is None or sole is None:
         return
@@ -387,18 +387,18 @@ def _slip(metrics: RunMetrics) -> Iterator[RunVerdict]:
         moved_m = part.foot_column("slip_m") - start_m + edge_m * (np.cos(tilt_rad) - 1.0)
         slip_m = max(slip_m, float(np.abs(moved_m[np.isfinite(moved_m)]).max(initial=0.0)))
     if slip_m > SLIP_MAX * (sole.ahead_m + sole.behind_m):
-        yield RunVerdict(VerdictKind.FOOT_SLIP.value, f"the foot slipped by {100 * slip_m:.1f} cm")
+        yield RunWarning(WarningKind.FOOT_SLIP.value, f"the foot slipped by {100 * slip_m:.1f} cm")
 
 
-def _stance(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _stance(metrics: RunMetrics) -> Iterator[RunWarning]:
     if not metrics.feet or metrics.trajectory.ending == DIVERGED:
         return
     run, found = metrics.trajectory, []
     for ankle, (side, foot) in zip(ANKLES, metrics.feet.items(), strict=True):
         for kind, tick, motion, limit in (
-            (VerdictKind.SOLE_EXCEEDED, foot.tilted_tick, f"tilted by {foot.tilt_deg:.1f}°", "5°"),
+            (WarningKind.SOLE_EXCEEDED, foot.tilted_tick, f"tilted by {foot.tilt_deg:.1f}°", "5°"),
             (
-                VerdictKind.FOOT_SLIP,
+                WarningKind.FOOT_SLIP,
                 foot.shifted_tick,
                 f"shifted by {foot.shift_cm:.1f} cm",
                 "2 cm",
@@ -406,20 +406,20 @@ def _stance(metrics: RunMetrics) -> Iterator[RunVerdict]:
         ):
             if tick is not None:
                 finding, onset = f"the {side} foot {motion}", f"it reached {limit} {_at(run, tick)}"
-                found.append(RunVerdict(kind.value, finding, run.joints[ankle], (onset,)))
+                found.append(RunWarning(kind.value, finding, run.joints[ankle], (onset,)))
     yield from found or _toppling(run)
 
 
-def _toppling(run: Trajectory) -> Iterator[RunVerdict]:
+def _toppling(run: Trajectory) -> Iterator[RunWarning]:
     if toppling := topple(run):
         message = (
             f"the body was toppling {toppling.direction} when the run ended: its capture point was"
             f" {100 * toppling.beyond_m:,.1f} cm beyond the feet"
         )
-        yield RunVerdict(VerdictKind.SOLE_EXCEEDED.value, message, advice=LONGER_RUN)
+        yield RunWarning(WarningKind.SOLE_EXCEEDED.value, message, advice=LONGER_RUN)
 
 
-def _undriven_holders(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _undriven_holders(metrics: RunMetrics) -> Iterator[RunWarning]:
     run = metrics.trajectory
     if run.ending in (FELL, DIVERGED, EXCERPT) or not (joints := list(undriven_holders(run))):
         return
@@ -427,16 +427,16 @@ def _undriven_holders(metrics: RunMetrics) -> Iterator[RunVerdict]:
     for joint in (joint for joint in joints if joint not in reported):
         causes = part_faults(run, [joint], (run.end_tick - 1) * run.tick_s, None)
         message = f"{joint} was not driven when the run ended"
-        yield RunVerdict(VerdictKind.UNDRIVEN_HOLDER.value, message, joint, causes)
+        yield RunWarning(WarningKind.UNDRIVEN_HOLDER.value, message, joint, causes)
 
 
 def _reported_joints(metrics: RunMetrics) -> set[str | None]:
     """Return the joints whose lack of drive another warning explains."""
-    checks = _deaths, _silent_boards, _faults, _non_finite_torques, _safe_boards, posture_verdicts
-    return {verdict.joint for check in checks for verdict in check(metrics)}
+    checks = _deaths, _silent_boards, _faults, _non_finite_torques, _safe_boards, posture_warnings
+    return {warning.joint for check in checks for warning in check(metrics)}
 
 
-def _ankle_link(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _ankle_link(metrics: RunMetrics) -> Iterator[RunWarning]:
     run = metrics.trajectory
     if ticks := dead_ankle_link(run):
         first, end = ticks
@@ -445,13 +445,13 @@ def _ankle_link(metrics: RunMetrics) -> Iterator[RunVerdict]:
             f"link left_ankle-right_ankle lost all frames from {first * run.tick_s:.2f} s to"
             f" {until}, so a degraded leg could not follow the other"
         )
-        yield RunVerdict(VerdictKind.ANKLE_LINK.value, message)
+        yield RunWarning(WarningKind.ANKLE_LINK.value, message)
 
 
-def _elections(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def _elections(metrics: RunMetrics) -> Iterator[RunWarning]:
     for side, leg in metrics.legs.items():
-        for verdict in _elections(leg):
-            yield verdict._replace(finding=f"{side} leg: {verdict.finding}")
+        for warning in _elections(leg):
+            yield warning._replace(finding=f"{side} leg: {warning.finding}")
     if (epochs := metrics.epochs) is None:
         return
     if failures := metrics.election_failures:
@@ -461,10 +461,10 @@ def _elections(metrics: RunMetrics) -> Iterator[RunVerdict]:
         headline = failures.headline or certain_loss(metrics) or Problem("")
         finding, *causes = filter(None, [headline.finding, *total, *failures.causes])
         advice = clauses(*dict.fromkeys([headline.advice, failures.advice]))
-        yield RunVerdict(VerdictKind.FAILED_ELECTIONS.value, finding, None, tuple(causes), advice)
+        yield RunWarning(WarningKind.FAILED_ELECTIONS.value, finding, None, tuple(causes), advice)
     disturbed = failures.disturbed if failures else None
     if line := wrong_winner_line(metrics.trajectory, epochs, disturbed):
-        yield RunVerdict(VerdictKind.WRONG_WINNER.value, line)
+        yield RunWarning(WarningKind.WRONG_WINNER.value, line)
     if loss := metrics.time_loss:
         message = (
             f"elections from {loss.tick * metrics.trajectory.tick_s:.3f} s on cannot be judged,"
@@ -472,7 +472,7 @@ def _elections(metrics: RunMetrics) -> Iterator[RunVerdict]:
             " (clock.counts_from_boot)"
         )
         advice = "overlap_ms and leaderless_ms stay valid, so require those instead"
-        yield RunVerdict(VerdictKind.UNJUDGED_ELECTIONS.value, message, advice=advice)
+        yield RunWarning(WarningKind.UNJUDGED_ELECTIONS.value, message, advice=advice)
 
 
 def _failure_counts(epochs: Epochs, election: ElectionSettings) -> str:
@@ -485,7 +485,7 @@ def _failure_counts(epochs: Epochs, election: ElectionSettings) -> str:
     return ", ".join(counts)
 
 
-def overlapping_leases(metrics: RunMetrics) -> Iterator[RunVerdict]:
+def overlapping_leases(metrics: RunMetrics) -> Iterator[RunWarning]:
     """Yield a warning if a quorum enabled several boards at once."""
     run = metrics.trajectory
     if not run.scenario.election.active_protocol.has_one_winner_at_most:
@@ -497,7 +497,7 @@ def overlapping_leases(metrics: RunMetrics) -> Iterator[RunVerdict]:
         ticks, first = ticks + len(rows), int((part.start_tick + rows).min(initial=first))
     if ticks:
         message = f"several boards were enabled in {_ticks(ticks)}, first {_at(run, first)}"
-        warning = RunVerdict(VerdictKind.OVERLAPPING_LEASES.value, f"{message}, despite the quorum")
+        warning = RunWarning(WarningKind.OVERLAPPING_LEASES.value, f"{message}, despite the quorum")
         if run.scenario.election.timer == "free":
             cause = "free timers that are over one tick apart end a lease too late"
             warning = warning._replace(causes=(cause,), advice=free_timer_remedy(run.scenario))
@@ -512,9 +512,9 @@ def _ticks(number: int) -> str:
     return f"{number:,} tick{'' if number == 1 else 's'}"
 
 
-CHECKS: tuple[Callable[[RunMetrics], Iterable[RunVerdict]], ...] = (
+CHECKS: tuple[Callable[[RunMetrics], Iterable[RunWarning]], ...] = (
     _substitution,
-    fall_verdicts,
+    fall_warnings,
     _deaths,
     _silent_boards,
     _silent_links,
@@ -525,8 +525,8 @@ CHECKS: tuple[Callable[[RunMetrics], Iterable[RunVerdict]], ...] = (
     _early_frames,
     _bus,
     _shared_identifiers,
-    posture_verdicts,
-    sway_verdicts,
+    posture_warnings,
+    sway_warnings,
     _chatter,
     _sole,
     _slip,
@@ -536,5 +536,5 @@ CHECKS: tuple[Callable[[RunMetrics], Iterable[RunVerdict]], ...] = (
     _elections,
     overlapping_leases,
 )
-OF_WHOLE_RUN = _substitution, fall_verdicts, _deaths, _faults
+OF_WHOLE_RUN = _substitution, fall_warnings, _deaths, _faults
 """The checks of single events, which can precede a time range. The others are limited to it."""

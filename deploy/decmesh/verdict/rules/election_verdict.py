@@ -28,11 +28,11 @@ from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.messages.clock_notes import free_timer_remedy
 from decmesh.verdict.records.follow_up import FollowUp
 from decmesh.verdict.records.judgement import Reason
-from decmesh.verdict.records.kinds import Category, RunVerdict, VerdictKind
+from decmesh.verdict.records.kinds import Category, RunWarning, WarningKind
 from decmesh.verdict.rules.durations import timed_end
 from decmesh.verdict.rules.lost_leader import lost_leader
 
-KIND = VerdictKind.FAILED_ELECTIONS.value
+KIND = WarningKind.FAILED_ELECTIONS.value
 NO_SUCCESSOR = f"if the leader has no successor on purpose, allow {KIND}"
 
 
@@ -76,7 +76,7 @@ def drift_reason(metrics: RunMetrics, follow_up: FollowUp | None) -> Reason | No
     )
 
 
-def unexcused_elections(metrics: RunMetrics) -> list[RunVerdict]:
+def unexcused_elections(metrics: RunMetrics) -> list[RunWarning]:
     """Return the warning about custom elections that fail a run, however it would go on."""
     return [
         election_warning(name, leg.election_failures.problem)
@@ -85,9 +85,9 @@ def unexcused_elections(metrics: RunMetrics) -> list[RunVerdict]:
     ][:1]
 
 
-def election_warning(prefix: str, problem: Problem) -> RunVerdict:
+def election_warning(prefix: str, problem: Problem) -> RunWarning:
     """Return a problem as a warning. The `prefix` names its leg."""
-    return RunVerdict(KIND, prefix + problem.finding, advice=problem.advice)
+    return RunWarning(KIND, prefix + problem.finding, advice=problem.advice)
 
 
 def is_never_whole(metrics: RunMetrics) -> bool:

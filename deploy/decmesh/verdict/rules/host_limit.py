@@ -19,14 +19,14 @@ from decmesh.metrics.network.realtime_summary import RealtimeKeys
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.verdict.records.follow_up import LockstepRepeat
 from decmesh.verdict.records.judgement import Gate, Judgement, Reason, Status
-from decmesh.verdict.records.kinds import Category, VerdictKind
+from decmesh.verdict.records.kinds import Category, WarningKind
 from protocol.process.miss_causes import MISSED_SHARE_MAX
 from protocol.process.shell import set_options
 from protocol.robot.loop_rates import rate_text
 from protocol.robot.scenario import Scenario, lockstep_overrides
 
 _TIMING_DEPENDENT = (Category.LOST_POSTURE, Category.EXCEEDED_LIMIT, Category.FAULTY_ELECTIONS)
-_NOT_OF_THE_BODY = (VerdictKind.BOARD_DEATH, VerdictKind.FAILED_ELECTIONS)
+_NOT_OF_THE_BODY = (WarningKind.BOARD_DEATH, WarningKind.FAILED_ELECTIONS)
 _NO_STALLS = "use a host that does not stall"
 
 
@@ -35,7 +35,7 @@ def needs_lockstep_repeat(run: RunMetrics, judgement: Judgement, gate: Gate) -> 
     failures = _failures(judgement, gate)
     if _explanation(run, failures) is None:
         return False
-    return _kinds(failures) != [VerdictKind.BOARD_DEATH] and not run.own_overruns
+    return _kinds(failures) != [WarningKind.BOARD_DEATH] and not run.own_overruns
 
 
 def with_host_limit(
@@ -47,7 +47,7 @@ def with_host_limit(
         return judgement
     kinds = _kinds(failures)
     advice = _NO_STALLS if run.stall_losses else _advice(run.realtime)
-    if kinds != [VerdictKind.BOARD_DEATH]:
+    if kinds != [WarningKind.BOARD_DEATH]:
         if run.own_overruns:
             return _with_cause(judgement, failures[0], run.own_overruns[0].text)
         if lockstep is None or lockstep.obstacle is not None:
@@ -81,11 +81,11 @@ def _explanation(run: RunMetrics, failures: Sequence[Reason]) -> str | None:
 
 
 def _depends_on_timing(run: RunMetrics, reason: Reason) -> bool:
-    if reason.kind == VerdictKind.BOARD_DEATH:
+    if reason.kind == WarningKind.BOARD_DEATH:
         return _only_stalls_lose_boards(run)
-    if reason.kind == VerdictKind.SILENT_LINK:  # It leaves out the gaps of a stalled board.
+    if reason.kind == WarningKind.SILENT_LINK:  # It leaves out the gaps of a stalled board.
         return False
-    return reason.kind == VerdictKind.FALL or reason.category in _TIMING_DEPENDENT
+    return reason.kind == WarningKind.FALL or reason.category in _TIMING_DEPENDENT
 
 
 def _only_stalls_lose_boards(metrics: RunMetrics) -> bool:
@@ -137,7 +137,7 @@ def _shared_failure(kinds: Sequence[str], lockstep: LockstepRepeat) -> str | Non
     if shared := [kind for kind in kinds if kind in lockstep.failures]:
         return shared[0]
     is_of_the_body = any(kind not in _NOT_OF_THE_BODY for kind in kinds)
-    return VerdictKind.FALL if is_of_the_body and VerdictKind.FALL in lockstep.failures else None
+    return WarningKind.FALL if is_of_the_body and WarningKind.FALL in lockstep.failures else None
 
 
 def _with_cause(judgement: Judgement, main: Reason, cause: str) -> Judgement:

@@ -21,7 +21,7 @@ from decmesh.scenario.user_code.inventory import CustomCode
 from decmesh.verdict.records.follow_up import UNREPEATED, FollowUp, ObstacleKind
 from decmesh.verdict.records.follow_up_policy import can_follow
 from decmesh.verdict.records.judgement import Reason
-from decmesh.verdict.records.kinds import CATEGORIES, Category, VerdictKind, clauses
+from decmesh.verdict.records.kinds import CATEGORIES, Category, WarningKind, clauses
 from decmesh.verdict.rules.fall_cause import later_fall_causes
 from decmesh.verdict.rules.long_outages import long_outages
 from decmesh.verdict.rules.open_faults import OpenFault
@@ -29,7 +29,7 @@ from protocol.process.streams import one_line
 from protocol.robot.scenario import Scenario
 
 LATE_S, UNDECIDED_S, FULL_RUN_S = 1.0, 3.0, 10.0
-KIND = VerdictKind.LATE_FAULT.value
+KIND = WarningKind.LATE_FAULT.value
 FILE_LIMIT = (
     "if custom code rewrites a file for a program or a C library, use a pipe or a new temporary"
     " file instead"
@@ -99,7 +99,7 @@ def _later_failure(
         return Reason(Category.UNDECIDED, one_line(line)) if line else None
     causes: tuple[str, ...]
     time = f"{follow_up.simulated_s:.3g} s"
-    if first.kind == VerdictKind.FALL:
+    if first.kind == WarningKind.FALL:
         cause = f", following {_names(run, faults)}" if faults else ""
         fall = f"the body fell {time} after the end of the run"
         crash = next(counted, None)  # With a fall, only fatal warnings are stored.

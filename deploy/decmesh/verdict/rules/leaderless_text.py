@@ -12,7 +12,7 @@ from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.verdict.records.follow_up import FollowUp
 from decmesh.verdict.records.judgement import Status
-from decmesh.verdict.records.kinds import VerdictKind
+from decmesh.verdict.records.kinds import WarningKind
 from decmesh.verdict.rules.late_elections import LONGEST_WAIT
 from protocol.counts import counted
 from protocol.robot.biped import SIDES
@@ -47,7 +47,7 @@ def _with_next_leader(stretch: Leaderless, run: RunMetrics, follow_up: FollowUp)
 
 def reported(stretches: Sequence[Leaderless], allow: Collection[str]) -> tuple[Leaderless, ...]:
     """Return the stretches, unless the allowed kinds of warnings cover them."""
-    return () if VerdictKind.FAILED_ELECTIONS in allow else tuple(stretches)
+    return () if WarningKind.FAILED_ELECTIONS in allow else tuple(stretches)
 
 
 def leaderless_text(stretches: Sequence[Leaderless]) -> str:
@@ -90,7 +90,7 @@ def with_advice(
 
 def run_count_text(runs: int, allow: Collection[str] = ()) -> str:
     """Return e.g. `3 runs ended without a single leader`; empty if there is nothing to report."""
-    is_reported = runs and VerdictKind.FAILED_ELECTIONS not in allow
+    is_reported = runs and WarningKind.FAILED_ELECTIONS not in allow
     return f"{counted(runs, 'run')} ended without a single leader" if is_reported else ""
 
 

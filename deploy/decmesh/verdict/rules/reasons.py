@@ -9,7 +9,7 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.junit import JunitCase
 from decmesh.verdict.records.follow_up import FollowUp
 from decmesh.verdict.records.judgement import Reason
-from decmesh.verdict.records.kinds import Category, RunVerdict, VerdictKind
+from decmesh.verdict.records.kinds import Category, RunWarning, WarningKind
 from decmesh.verdict.records.requirement_result import RequirementResult
 from decmesh.verdict.rules.detection import lost_warning
 from decmesh.verdict.rules.election_verdict import is_faulty
@@ -23,7 +23,7 @@ SHUTDOWN_TICKS = 200
 
 def run_reasons(
     run: RunMetrics,
-    warnings: Iterable[RunVerdict],
+    warnings: Iterable[RunWarning],
     lost_events: Iterable[LostEvent],
     requirements: Iterable[RequirementResult],
     follow_up: FollowUp | None,
@@ -37,7 +37,7 @@ def run_reasons(
     # Each leg with failed elections has one such warning, in the order of the legs.
     warned_legs = (leg for leg in run.legs.values() or [run] if leg.election_failures)
     for reason in map(Reason.of, warnings):
-        is_election = reason.kind == VerdictKind.FAILED_ELECTIONS
+        is_election = reason.kind == WarningKind.FAILED_ELECTIONS
         if is_election and is_faulty(next(warned_legs), follow_up):
             yield reason._replace(category=Category.FAULTY_ELECTIONS)
         else:
@@ -52,7 +52,7 @@ def run_reasons(
         yield Reason(Category.UNFINISHED, "the recording is incomplete")
 
 
-def without_final_deaths(run: Trajectory, warnings: list[RunVerdict]) -> list[RunVerdict]:
+def without_final_deaths(run: Trajectory, warnings: list[RunWarning]) -> list[RunWarning]:
     """Omit the warnings about boards that exited just before a run was stopped or killed.
 
     After a kill of the launcher, each process stops by itself, and the plant need not be the first.
@@ -62,7 +62,7 @@ def without_final_deaths(run: Trajectory, warnings: list[RunVerdict]) -> list[Ru
     deaths, from_tick = run.lost.deaths, run.end_tick - SHUTDOWN_TICKS
     earlier = {joint for joint, tick, why in deaths if tick < from_tick or why != DIED}
     final = {death.joint for death in deaths} - earlier
-    return [w for w in warnings if w.kind != VerdictKind.BOARD_DEATH or w.joint not in final]
+    return [w for w in warnings if w.kind != WarningKind.BOARD_DEATH or w.joint not in final]
 
 
 def requirement_reasons(results: Iterable[RequirementResult]) -> Iterator[Reason]:
@@ -80,7 +80,7 @@ def substitution_cases(
     group: str, reasons: Iterable[Reason], allow: Collection[str]
 ) -> list[JunitCase]:
     """Return a failed case if a substitution counts."""
-    kind = VerdictKind.SUBSTITUTED_BOARD.value
+    kind = WarningKind.SUBSTITUTED_BOARD.value
     if kind in allow or all(reason.kind != kind for reason in reasons):
         return []
     message = f"inconclusive: the scenario's own code did not run [{kind}]"

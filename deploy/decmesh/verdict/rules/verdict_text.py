@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from decmesh.metrics.network.leaderless import Leaderless
 from decmesh.verdict.records.follow_up import FollowUp
 from decmesh.verdict.records.judgement import Reason, status_for
-from decmesh.verdict.records.kinds import Category, RunVerdict, VerdictKind
+from decmesh.verdict.records.kinds import Category, RunWarning, WarningKind
 from decmesh.verdict.rules.leaderless_text import leaderless_text, with_leaderless
 from protocol.counts import counted
 
@@ -15,7 +15,7 @@ ONLY_THE_RUN = "this covers only the run"
 
 def verdict_text(
     reasons: Sequence[Reason],
-    warnings: Iterable[RunVerdict] = (),
+    warnings: Iterable[RunWarning] = (),
     requirements: int = 0,
     *,
     leaderless: Sequence[Leaderless] = (),
@@ -40,7 +40,7 @@ def with_scope(text: str, reasons: Sequence[Reason], *follow_ups: FollowUp | Non
 
 def main_reason(
     reasons: Sequence[Reason],
-    warnings: Iterable[RunVerdict] = (),
+    warnings: Iterable[RunWarning] = (),
     requirements: int = 0,
     *,
     leaderless: Sequence[Leaderless] = (),
@@ -51,12 +51,12 @@ def main_reason(
         met = f" and met {counted(requirements, 'requirement')}" if requirements else ""
         findings = {warning.kind: warning.finding for warning in warnings}
         caveats = [f"had {leaderless_text(leaderless)}"] if leaderless else []
-        if late := findings.get(VerdictKind.LATE_FAULT):
+        if late := findings.get(WarningKind.LATE_FAULT):
             caveats.append(late)
         caveat = f", but {', and '.join(caveats)}" if caveats else ""
         if verbose and findings:
             return f"the robot stood{met}{caveat} (not counted: {', '.join(findings)})"
-        has_failures = VerdictKind.FAILED_ELECTIONS in findings
+        has_failures = WarningKind.FAILED_ELECTIONS in findings
         despite = " despite failed elections" if has_failures and not leaderless else ""
         return f"the robot stood{met}{despite}{caveat}{_other_warnings_text(findings)}"
     first, *others = reasons
@@ -69,13 +69,13 @@ def main_reason(
 
 def _other_warnings_text(kinds: Iterable[str]) -> str:
     """Name the warnings of a pass, except failed elections, which its sentence has."""
-    others = [kind for kind in kinds if kind != VerdictKind.FAILED_ELECTIONS]
+    others = [kind for kind in kinds if kind != WarningKind.FAILED_ELECTIONS]
     return f"; see the warning{'s' * (len(others) > 1)} [{', '.join(others)}]" if others else ""
 
 
-def warning_lines(warnings: Iterable[RunVerdict]) -> Iterator[list[str]]:
+def warning_lines(warnings: Iterable[RunWarning]) -> Iterator[list[str]]:
     """Yield the lines of each warning, for at most `SHOWN_PER_KIND` of a kind."""
-    by_kind: dict[str, list[RunVerdict]] = {}
+    by_kind: dict[str, list[RunWarning]] = {}
     for warning in warnings:
         by_kind.setdefault(warning.kind, []).append(warning)
     for kind, alike in by_kind.items():
@@ -84,9 +84,9 @@ def warning_lines(warnings: Iterable[RunVerdict]) -> Iterator[list[str]]:
             yield [f"{len(alike) - SHOWN_PER_KIND} more of the kind {kind}; see summary.json"]
 
 
-def _lines(warning: RunVerdict) -> list[str]:
+def _lines(warning: RunWarning) -> list[str]:
     """End the first line with the kind that `--allow` takes. Elections can have many causes."""
-    if warning.kind != VerdictKind.FAILED_ELECTIONS or len(warning.causes) <= 1:
+    if warning.kind != WarningKind.FAILED_ELECTIONS or len(warning.causes) <= 1:
         return [_with_kind(warning.message, warning.kind)]
     heading = _with_kind(warning.finding, warning.kind)
     return [*filter(None, [heading, *warning.causes, warning.advice])]

@@ -101,7 +101,7 @@ def test_a_stored_follow_up_withdraws_a_warning_by_its_fault():
 def test_a_fault_within_another_is_reported_if_that_hides_it(outer, inner, expected):
     run = analysed([at(0.1, outer, 0.2), at(0.15, inner, 0.1)])
     assert reasons(run) == expected
-    assert "lost-event" not in {verdict.kind for verdict in run.verdicts_except(INCIDENTAL)}
+    assert "lost-event" not in {verdict.kind for verdict in run.warnings_except(INCIDENTAL)}
     assert len(warnings(run)) == len(expected)
     assert run.fault_log.missed_outages == []
 

@@ -15,7 +15,7 @@ from decmesh.studies.run_status import status_of
 from decmesh.studies.study.optimise import NEVER, cost
 from decmesh.tuning.cost import PENALTY, run_cost
 from decmesh.verdict.analysis import RunAnalysis
-from decmesh.verdict.rules.detection import posture_verdicts
+from decmesh.verdict.rules.detection import posture_warnings
 from protocol.robot.events import ReferenceChange
 from tests.decmesh import recordings
 from tests.decmesh.standing import verify_standing
@@ -29,7 +29,7 @@ SOFT_HIP = ("board.hip.servo.kp_nm_rad=10", "board.hip.servo.gravity_weight=0.1"
 
 
 def warnings_of(run):
-    return {(verdict.kind, verdict.joint) for verdict in posture_verdicts(RunAnalysis(run))}
+    return {(verdict.kind, verdict.joint) for verdict in posture_warnings(RunAnalysis(run))}
 
 
 @pytest.mark.slow
@@ -137,14 +137,14 @@ def test_a_holding_board_is_checked_against_its_held_value(trunk_deg, enabled, e
 @pytest.mark.slow
 def test_the_result_does_not_depend_on_the_block_size(monkeypatch):
     run = recordings.run("paper", SHORT, *WEAK_HIP, "board.hip.stops.high_deg=60")
-    expected, blocks = list(posture_verdicts(RunAnalysis(run))), lost_posture.blocks
+    expected, blocks = list(posture_warnings(RunAnalysis(run))), lost_posture.blocks
     monkeypatch.setattr(lost_posture, "blocks", lambda length: blocks(length, 7))
-    assert list(posture_verdicts(RunAnalysis(run))) == expected
+    assert list(posture_warnings(RunAnalysis(run))) == expected
 
 
 def test_a_time_range_reports_absolute_times():
     part = recordings.run("paper", SHORT, *WEAK_HIP).rows(slice(1500, 4000))
-    assert all("from 1.50 s" in verdict.message for verdict in posture_verdicts(RunAnalysis(part)))
+    assert all("from 1.50 s" in verdict.message for verdict in posture_warnings(RunAnalysis(part)))
     assert warnings_of(part) == {OFF, SATURATED}
 
 

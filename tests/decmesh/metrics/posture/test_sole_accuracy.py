@@ -19,7 +19,7 @@ from decmesh.metrics.posture.foot_margin import sole_of
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
-from decmesh.verdict.rules.detection import verdicts
+from decmesh.verdict.rules.detection import detected_warnings
 
 pytest.importorskip("mujoco")
 pytestmark = [pytest.mark.slow, pytest.mark.sampling]
@@ -79,7 +79,7 @@ def free_foot_moves(file, settings):
 
 
 def fixed_foot_fails(file, settings):
-    found = verdicts(RunMetrics(simulated(load(file, settings))))
+    found = detected_warnings(RunMetrics(simulated(load(file, settings))))
     return any(verdict.kind in ("sole-exceeded", "fall") for verdict in found)
 
 
@@ -108,7 +108,7 @@ def runs_near_the_limit(seed, folder):
 def test_a_kick_that_would_make_the_foot_slip_fails(force_n, slips):
     kick = f'event=[{{at_s=0.1, do="push", segment="shank", force_n={force_n}, duration_s=0.02}}]'
     settings = ["run.duration_s=1.2", "board.*.initial_deg=0", kick]
-    found = verdicts(RunMetrics(simulated(load("paper", settings))))
+    found = detected_warnings(RunMetrics(simulated(load("paper", settings))))
     assert [each.message.split(":")[0] for each in found] == ["the foot would slip"] * slips
     assert free_foot_moves("paper", settings) == slips
 

@@ -7,7 +7,7 @@ import pytest
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.verdict.records.gates import exit_code_for, verdict_gate
 from decmesh.verdict.records.judgement import Reason, errors_before_falls, judge
-from decmesh.verdict.records.kinds import CATEGORIES, Category, RunVerdict, VerdictKind
+from decmesh.verdict.records.kinds import CATEGORIES, Category, RunWarning, WarningKind
 from decmesh.verdict.records.requirement_result import RequirementResult
 from decmesh.verdict.rules.caveats import with_caveats
 from decmesh.verdict.rules.requirements import judged
@@ -15,7 +15,7 @@ from decmesh.verdict.rules.verdict_text import verdict_text
 
 
 def test_every_kind_has_a_category():
-    assert CATEGORIES.keys() == set(VerdictKind)
+    assert CATEGORIES.keys() == set(WarningKind)
 
 
 @pytest.mark.parametrize(
@@ -30,13 +30,13 @@ def test_every_kind_has_a_category():
     ],
 )
 def test_the_verdict_names_the_worst_reason_that_counts(kinds, options, text):
-    warnings = [RunVerdict(kind, "problem", advice="fix") for kind in kinds]
+    warnings = [RunWarning(kind, "problem", advice="fix") for kind in kinds]
     reasons = judge("complete", map(Reason.of, warnings)).counted(verdict_gate(**options))
     assert verdict_text(reasons, warnings) == text
 
 
 def test_a_verbose_pass_lists_the_warnings_that_were_not_counted():
-    text = verdict_text([], [RunVerdict("failed-elections", "problem")], verbose=True)
+    text = verdict_text([], [RunWarning("failed-elections", "problem")], verbose=True)
     assert text == "PASS: the robot stood (not counted: failed-elections)"
 
 
@@ -68,7 +68,7 @@ def test_a_result_stays_a_tuple_of_eight_fields():
 
 
 def test_a_failed_controller_is_named_before_the_fall_that_it_causes():
-    reasons = [Reason.of(RunVerdict(kind, "")) for kind in ("fall", "controller-fault")]
+    reasons = [Reason.of(RunWarning(kind, "")) for kind in ("fall", "controller-fault")]
     assert errors_before_falls(reasons) == reasons[::-1]
 
 

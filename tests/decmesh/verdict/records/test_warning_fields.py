@@ -6,7 +6,7 @@ from msgspec import to_builtins
 import decmesh
 from decmesh.verdict.records.follow_up import FACT, FollowUp, StoredJudging, stored_judging
 from decmesh.verdict.records.judgement import Reason
-from decmesh.verdict.records.kinds import RunVerdict
+from decmesh.verdict.records.kinds import RunWarning
 from decmesh.verdict.rules.verdict_text import verdict_text
 from decmesh.verdict.summary import reasons_in, warnings_in
 from tests.decmesh.metrics.network import stateful_rules
@@ -15,13 +15,13 @@ MESSAGE = "the body fell; hip was limp; add a brake"
 
 
 def test_a_verdict_keeps_a_semicolon_of_its_finding():
-    warning = RunVerdict("controller-fault", "hip failed: a; b", causes=("c",), advice="d")
+    warning = RunWarning("controller-fault", "hip failed: a; b", causes=("c",), advice="d")
     assert warning.message == "hip failed: a; b; c; d"
     assert verdict_text([Reason.of(warning)]) == "FAIL: hip failed: a; b [controller-fault]"
 
 
 def test_a_stored_follow_up_keeps_the_fields():
-    stored = StoredJudging(FollowUp(1.0, (RunVerdict("fall", "a; b", "hip", ("c",), "d"),)))
+    stored = StoredJudging(FollowUp(1.0, (RunWarning("fall", "a; b", "hip", ("c",), "d"),)))
     assert stored_judging({FACT: to_builtins(stored)}) == stored
 
 

@@ -8,12 +8,12 @@ import pytest
 from decmesh.metrics.posture.settling import Sway
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.verdict.records.follow_up import FollowUp
-from decmesh.verdict.records.kinds import RunVerdict
+from decmesh.verdict.records.kinds import RunWarning
 from decmesh.verdict.repeats import driven_motion, extension
 from plant_server.session.record import COMPLETE
 from tests.decmesh import recordings
 
-GROWTH = RunVerdict("growing-sway", "the sway grew")
+GROWTH = RunWarning("growing-sway", "the sway grew")
 TIMES_S = np.arange(0, 80, 0.05)
 STEADY_RAD, RUNAWAY_RAD = 0 * TIMES_S, 1e-3 * np.exp(TIMES_S / 25)
 
@@ -39,7 +39,7 @@ def test_a_small_growth_is_withdrawn_if_the_longer_run_does_not_show_it(monkeypa
 )
 def test_a_slow_robot_has_one_stage_to_stop_after_a_movement(then, problems, monkeypatch):
     monkeypatch.setattr(extension, "late_problems", lambda _: (GROWTH,))
-    monkeypatch.setattr(extension, "sway_verdicts", lambda _: [GROWTH])
+    monkeypatch.setattr(extension, "sway_warnings", lambda _: [GROWTH])
     monkeypatch.setattr(extension, "final_sway", lambda *_, **__: then)
     run, ends = recordings.run("computed-torque", "run.duration_s=0.1"), [100, 200, 300]
     found = extension.extended(FollowUp(20.0), run, lambda _: RunMetrics(run), ends, is_slow=True)

@@ -12,7 +12,7 @@ from decmesh.recording.reading import read_recording
 from decmesh.report.opening import opening
 from decmesh.report.runs import analyse_recording
 from decmesh.verdict.analysis import RunAnalysis
-from decmesh.verdict.rules.detection import fall_verdicts
+from decmesh.verdict.rules.detection import fall_warnings
 from decmesh.verdict.rules.fall_cause import collapse_cause, fall_cause
 from protocol.robot.events import Admission, Departure, LinkChange, Plug, Push, ReferenceChange
 from tests.commands import decmesh
@@ -88,7 +88,7 @@ def test_detaching_a_module_is_not_a_fault(why, expected):
 @pytest.mark.parametrize("joint", ["knee", "hip"], ids=["fall", "collapse"])
 def test_each_kind_of_fall_names_the_joint_without_a_board(joint, at_s, how):
     unplug = f'event=[{{at_s={at_s}, do="unplug", joint="{joint}"}}]'
-    (fall, *_) = fall_verdicts(RunMetrics(run("paper", unplug, f"unattended.how={how}")))
+    (fall, *_) = fall_warnings(RunMetrics(run("paper", unplug, f"unattended.how={how}")))
     assert f"{joint} had had no board since {at_s:.2f} s and was {how}" in fall.message
     assert "preceded by" not in fall.message
 
