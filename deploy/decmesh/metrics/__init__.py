@@ -1,5 +1,5 @@
-"""Numbers and warnings computed from a recorded run.
+"""The numbers computed from a run. Nothing here judges a run or simulates one; see `verdict`.
 
-The folders separate what was injected, what happened and whether it passes. `network` and `posture`
-import `injected`, and `judging` imports all three. Only `judging` may group kinds of warnings.
+The folders separate what was injected from what happened. `network` and `posture` import
+`injected`. `run_metrics` caches the results of all three, and `measures` gives them their names.
 """

@@ -1,24 +1,21 @@
-"""Whether a run passes: its warnings, its requirements and the one judgement.
+"""Whether a run passes: its warnings, its requirements and its one judgement.
 
-`RunAnalysis.judgement` joins the parts. `verdicts` finds the warnings, `reasons` classifies them,
-and a gate from `gates` selects those that count. Ten questions need another simulation:
+Start at `RunAnalysis.judgement` in `analysis`. It joins three folders, each of which imports only
+those listed after it:
 
-    Question                                        Simulation                  Module
-    Does the robot fail after the end?              The run, continued          follow_up_run
-    Does its motion settle?                         The run, in longer stages   extension
-    Does a swing fade?                              The same stages             faded_chatter
-    Does custom code drive the sway?                Two perturbed repeats       driven_motion
-    Do the settings of a built-in election work?    Without faults              election_repeat
-    Does a fault hide a custom election's failure?  Without faults, or healed   election_verdict
-    Does an event hide poor links?                  Without events              links_repeat
-    Is a realtime failure due to the host?          In lockstep                 lockstep_repeat
-    Does custom code repeat the run?                The run again               repeatability
-    Would brakes prevent the fall? Only a hint.     With brakes                 limp_fall
+    repeats/    All further simulations, such as the follow-up that continues a run after its end.
+    rules/      Functions of a run's numbers and of the repeats' results. They simulate nothing.
+    records/    The kinds of warnings, the reasons, the gates and the stored results.
 
-The first seven are parts of the follow-up, which `RunAnalysis.follow_up_plan` decides on.
-Built-in boards get the seventh without a follow-up too.
-`durations` has its lengths; slow robots may pass early. `custom_repeat` isolates custom code.
-A `joint_bench_comparison` gets neither the follow-up nor the repeat of custom code.
+A run gets its verdict in three steps. Take a cut link, for example, that fails 3 elections:
+
+1. `rules.detection` finds the *warnings*: here one of the kind `failed-elections`.
+2. `rules.reasons` makes each warning a *reason* with a category: here `CONSEQUENCE`, because the
+   cut explains the failures.
+3. A *gate* from `records.gates` selects the categories that count. The default gate ignores this
+   one, so the run passes. That of `--strict` counts it, so the run fails.
+
+Only this package may group kinds of warnings, because a list of kinds is a rule.
 
 The code uses six terms for failed elections. `metrics/network` decides all but the last:
 
