@@ -2,6 +2,13 @@
 
 Create one `RunAnalysis` per run and pass it on. Construction costs nothing, and each result
 computes only the results that it depends on. Callers share the results and must not modify them.
+
+Reading a result can start a simulation, through `verdict.repeats`:
+
+- The verdict, the warnings, the requirements and the summary need the follow-up, if the policy
+  allows one. `RunAnalysis(run)` without a policy simulates none.
+- `measure` simulates only for `REPEATED_FORMULAS`, and for chatter that may still fade.
+- `required_value` also starts the follow-up for a wait for a leader that outlasts the run.
 """
 
 from collections.abc import Collection, Iterable
@@ -77,7 +84,7 @@ from protocol.robot.scenario import ScenarioError
 
 
 class RunAnalysis(RunMetrics):
-    """The metrics of a run, and the verdicts, requirements, summary and measures they give."""
+    """The metrics of a run, with its warnings, requirements, verdict, summary and measures."""
 
     def __init__(
         self,
@@ -109,7 +116,7 @@ class RunAnalysis(RunMetrics):
 
     @property
     def _kept(self) -> KeptVerdict | None:
-        """The verdict that `recover` has kept. It does not apply to a time range."""
+        """The verdict that `recover` took from an existing summary; None for a time range."""
         run = self.trajectory
         return None if run.start_tick > 0 or run.ending == EXCERPT else self._stored.kept
 
@@ -207,13 +214,14 @@ class RunAnalysis(RunMetrics):
         follow_up = None if self._is_trial else self.follow_up
         is_interrupted = follow_up and follow_up.obstacle_kind is ObstacleKind.INTERRUPTED
         if follow_up and (is_interrupted or follow_up.only_in_repeat):
-            return obstacle_reason(follow_up)  # It may have had a fall, which cannot be allowed.
+            # Such a follow-up may hide a fall. No fall can be allowed, so this always counts.
+            return obstacle_reason(follow_up)
         reason = late_reason(self.trajectory, self._undecided_faults, follow_up, self.allow)
         if WarningKind.LATE_FAULT not in self.allow:
             reason = reason or obstacle_reason(follow_up)
         if reason is None or (launched := self._repeater.launched) is None:
             return reason
-        # No length of the run replaces a follow-up that it has begun.
+        # A longer run can replace a follow-up that never began, but not one that has failed.
         faults = [] if follow_up else self._undecided_faults
         return with_remedy_for_host(reason, self.trajectory, faults, launched)
 
@@ -225,7 +233,7 @@ class RunAnalysis(RunMetrics):
 
     @cached_property
     def _undecided_faults(self) -> list[OpenFault]:
-        """The faults that the run's own ticks leave open. They decide if it has no follow-up."""
+        """The open faults of the verdict. Without a follow-up, they make it inconclusive."""
         if self._is_trial or self.follow_up is not None:
             return self._open_faults
         return open_faults(self, self._facts, is_followed=False)
@@ -255,7 +263,10 @@ class RunAnalysis(RunMetrics):
 
     @cached_property
     def verdicts(self) -> list[RunWarning]:
-        """All warnings; empty for a healthy run. Those of a leg are the whole robot's."""
+        """All warnings; empty for a healthy run. Those of a leg are the whole robot's.
+
+        The name is that of the public key in `summary.json` and `Result`.
+        """
         return self.warnings_except(())
 
     def warnings_except(self, obstacles: Collection[Obstacle]) -> list[RunWarning]:
@@ -347,7 +358,8 @@ class RunAnalysis(RunMetrics):
         found = with_repeat([*reasons, *filter(None, later)], follow_up, self.allow)
         of_links = links_reasons(self, self._without_events) if self._doubts_links else []
         judgement = judge(self.ending, [*found, *of_links])
-        if Judgement.of(of_links).status(self.gate) is Status.FAIL:  # No host affects that repeat.
+        # The repeat without events runs in lockstep, so a slow host cannot explain its failure.
+        if Judgement.of(of_links).status(self.gate) is Status.FAIL:
             return judgement
         is_needed = needs_lockstep_repeat(self, judgement, self.gate)
         lockstep = self._repeated_in_lockstep() if is_needed else None

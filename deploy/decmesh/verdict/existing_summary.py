@@ -1,8 +1,9 @@
 """The verdict of a run whose spool lacks its follow-up and its options of judgement.
 
-A full disk, for example, leaves such a spool. Judging it again could turn a failure
-into a pass, so the summary that the run wrote takes precedence. That verdict becomes a fact of the
-recording, so that every reader of the recovered file reaches it too.
+A full disk, for example, leaves such a spool. Judging it again could turn a failure into a pass: a
+robot that fell 2 s into its follow-up stands in every tick of the spool. So the summary that the
+run wrote takes precedence. Its verdict becomes a fact of the recording, so that every reader of the
+recovered file reaches it too.
 """
 
 import json

@@ -1,12 +1,11 @@
-"""The follow-up of a run: when one is needed, who gets one, and its stored result.
+"""The results of a run's repeats, as its recording stores them in the fact `judging`.
 
-A run can end before its outcome is known, with or without a fault. The follow-up repeats it
-in-process and continues it. It changes no tick, measure or hash of the run. External programs
-cannot be repeated in-process, so a test lets their processes run on instead. A policy decides only
-whether a run gets it: every command has the same one, whose length is set in `durations`.
+A run can end before its outcome is known, with or without a fault. A knee that loses its board at
+9.9 s of 10 s, for example, has not given way yet. The *follow-up* repeats the run in-process and
+continues it, so that the fall is seen. It changes no tick, measure or hash of the run itself.
 
-`evaluate` still has the run's simulation. With built-in boards, it continues that one if the ticks
-are those of a repeat (`Simulation.can_become`), and repeats the run only after a divergence.
+A reader of the recording gets the run's verdict from these results, and simulates nothing.
+`upgrade.follow_ups` converts those of earlier releases.
 """
 
 from collections.abc import Iterable
@@ -61,11 +60,13 @@ class FollowUp(Struct, frozen=True):
     election_values: dict[str, float | None] | UnsetType = UNSET
     """The required measures of elections that the longer run must meet too (`late_elections`)."""
     limited_values: dict[str, float | None] | UnsetType = UNSET
-    """The values that count against an upper limit, even one that is stated after the run."""
+    """The measures that count against an upper limit, such as `overlap_ms`. They are stored even
+    without a requirement, because a script or a resumed study can add one later."""
     leaderless: tuple[Leaderless, ...] | UnsetType = UNSET
     """Only if it ends with a long time without a single leader: that stretch, per leg."""
     open_measures: tuple[str, ...] | UnsetType = UNSET
-    """Only if it ends within an overlap or a gap that counts by `open_stretches`: its measures."""
+    """Only if it ends with several leaders or none, and `open_stretches` counts that: the measures
+    that are then only lower bounds."""
     acted_later: tuple[FaultId, ...] = ()
     """The faults that had no effect in the run, but acted after its end."""
     ignored_faults: tuple[IgnoredFault, ...] | UnsetType = UNSET
@@ -78,7 +79,7 @@ class FollowUp(Struct, frozen=True):
     ended_early: bool | UnsetType = UNSET
     """Only if a slow robot passed before its sway had settled: true."""
     notes: tuple[str, ...] | UnsetType = UNSET
-    """Its link conditions, and the limits of its evidence. They do not affect the verdict."""
+    """Remarks on its links and on what it could not show. They do not affect the verdict."""
     differs: bool | UnsetType = UNSET
     """Only if the outputs of custom code were not those of the run: true."""
     without_faults: tuple[RunWarning, ...] | UnsetType = UNSET
@@ -88,7 +89,7 @@ class FollowUp(Struct, frozen=True):
     violations: dict[str, str] | UnsetType = UNSET
     """Only if it violates a limit on the leaders: its `first_violations`."""
     only_in_repeat: bool | UnsetType = UNSET
-    """Only if its `obstacle` is a failure that does not count by `failed_repeat`: true."""
+    """Only if its `obstacle` is a failure that the protection of files may have caused: true."""
     obstacle_kind: ObstacleKind | UnsetType = UNSET
     """Only if its `obstacle` is of one of these kinds. Rules read this, and never the text."""
     is_own_run: bool | UnsetType = UNSET
@@ -112,7 +113,7 @@ class FollowUp(Struct, frozen=True):
 
     @property
     def reasons(self) -> list[Reason]:
-        """The `problems` by category. Failed elections are among them only without an excuse."""
+        """The `problems` as reasons. These have failed elections only if no fault excuses them."""
         return list(map(problem_reason, self.problems))
 
     @property
@@ -166,14 +167,14 @@ class StoredJudging(Struct, frozen=True, omit_defaults=True):
     follows: bool = True
     """False if the run was to get no follow-up, so that its repeats must get none either."""
     pending: bool = False
-    """Whether the judgement was still to come. It replaces this fact."""
+    """True in the fact that a run stores at its start. The finished judgement replaces it."""
     is_gate: bool = False
     """Only while `pending`: whether the run has `--strict`, `--junit` or requirements."""
     without_events: tuple[RunWarning, ...] | None = None
     """The failures of a `links_repeat`, if the run got one."""
 
     def due_policy(self, scenario: Scenario) -> FollowUpPolicy:
-        """Return the policy of a follow-up that the run's command has not lived to simulate."""
+        """Return the policy that the run's command would have used, had it not been stopped."""
         follows = self.pending and self.follows
         return FollowUpPolicy.of(scenario, follows=follows, is_gate=self.is_gate)
 

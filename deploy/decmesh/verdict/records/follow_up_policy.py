@@ -1,4 +1,12 @@
-"""Which runs get a follow-up, and which questions it must answer."""
+"""Which runs get a follow-up, and which questions it must answer.
+
+A policy decides only whether a run gets a follow-up. Its length is the same in every command, and
+`rules.durations` sets it. External programs cannot be repeated in-process, so `decmesh test` lets
+their processes run on instead.
+
+A *gate* is here a run whose verdict the user has asked for: a test, or a run with `--strict`,
+`--junit` or requirements. Any other is a *plain* run, whose follow-up must stay quick and harmless.
+"""
 
 from enum import Enum, auto
 from typing import NamedTuple
@@ -17,20 +25,22 @@ class FollowUpPolicy(Enum):
     NEVER = auto()
     """None. A recording still has the result that was stored in it."""
     IF_OPEN = auto()
-    """As `IN_COPY`, but only those with an open fault, or a failure that it may withdraw."""
+    """As `IN_COPY`, but only runs with an open fault, or a failure that a repeat may refute."""
     IN_COPY = auto()
     """As `TEST`, except for custom code that a scratch copy of its folder cannot repeat."""
     TEST = auto()
     """All runs, until their motion has settled."""
     REQUIREMENTS = auto()
-    """Only those that await a required leader or the end of turn-taking, not for their faults."""
+    """For the trials of a search, whose own longer runs decide their faults. A trial is followed
+    only if a requirement awaits the next leader, or if its chatter may still fade."""
 
     @classmethod
     def of(cls, scenario: Scenario, *, follows: bool, is_gate: bool) -> FollowUpPolicy:
         """Return the policy of a user's run.
 
-        Only a gate may repeat code in its real folder. Without one, chips are too slow to repeat
-        every run, and JSON programs would rewrite the files that they open by absolute path.
+        Only a gate may repeat custom code in its real folder. A plain run of emulated chips or of
+        JSON programs is followed only if it leaves a question open. Chips are slow, and a program
+        that runs again would rewrite the files that it opens by absolute path.
         """
         if not follows:
             return cls.NEVER
@@ -67,13 +77,13 @@ class FollowUpPlan(NamedTuple):
     known: tuple[RunWarning, ...]
     """The warnings of the run itself, which are no failures of its follow-up."""
     allow: tuple[str, ...]
-    """The kinds of failures despite which it goes on; none unless it `must_settle`."""
+    """The allowed kinds of warnings, which do not end it early. Empty unless it `must_settle`."""
     needs_copy: bool
-    """Whether custom code must not run again in its real folder, where it reaches its FIFOs."""
+    """Whether custom code needs a scratch copy. In the real folder, it would feed its FIFOs."""
     has_open_faults: bool
     """Whether the run leaves the outcome of a fault open."""
     may_pass_early: bool
-    """Whether it may pass as that of a slow robot does, before the motion has settled."""
+    """Whether it may pass before the motion has settled, by rule 4 of `extension`."""
 
 
 def can_follow(scenario: Scenario) -> bool:

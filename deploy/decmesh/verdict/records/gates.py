@@ -25,7 +25,7 @@ SOLUTION = Gate(DEFAULT.categories - _NOT_TESTED)
 FEASIBLE = Gate(_REQUIREMENTS | {Category.FATAL, Category.LOST_POSTURE}).allowing(
     {WarningKind.SAFE_STATE}
 )
-"""The reasons that rank a candidate behind those that only exceed a limit."""
+"""The reasons that rank a candidate behind one that merely exceeds a limit, e.g. of its sole."""
 
 FAILURES = frozenset({Category.FATAL, Category.LOST_POSTURE, Category.EXCEEDED_LIMIT})
 """The warnings that count in a follow-up."""
@@ -49,13 +49,15 @@ RECOVERY = STRICT.allowing(
         WarningKind.SUBSTITUTED_BOARD,
     }
 )
-"""The warnings that keep such a run from ending early. A longer run cannot undo the others."""
+"""The warnings that keep a trial from ending early, once it has returned to the fault-free motion.
+The allowed kinds do not, because a longer run could not change them."""
 
 STANDING = Gate(
     STRICT.categories - _REQUIREMENTS - _NOT_TESTED,
     allowed=frozenset({WarningKind.FAILED_ELECTIONS, WarningKind.EARLY_FRAMES}),
 )
-"""The verification in `new`, `import` and `tune`. Warnings that no gain can remove are notes."""
+"""The gate with which `new`, `import` and `tune` verify a robot. No choice of gains can remove the
+allowed warnings, so these commands print them as notes."""
 SERVO_CHOICE = Gate(STRICT.categories - {Category.UNDECIDED})
 """The reasons for which the servos of a new body are rejected."""
 STANDING_PROBLEMS = STANDING.allowing({WarningKind.LATE_FAULT, WarningKind.LOST_EVENT})
@@ -65,7 +67,8 @@ STANDING_PROBLEMS = STANDING.allowing({WarningKind.LATE_FAULT, WarningKind.LOST_
 def exit_code_for(reasons: Sequence[Reason], *, strict: bool = False) -> ExitCode:
     """Return the exit code for the reasons that a verdict counts. Only PASS gives 0.
 
-    A requirement gives 24 even if it is only unconfirmed, and a warning under `strict` gives 23.
+    A requirement gives `VIOLATED` (24) even if it is only unconfirmed. Otherwise a warning under
+    `strict` gives `WARNED` (23).
     """
     if not reasons:
         return ExitCode.OK

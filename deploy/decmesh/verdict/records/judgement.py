@@ -3,6 +3,9 @@
 A judgement lists every reason why a run might not pass. A gate selects the reasons that count, and
 the worst of them gives the status. Every command has the same gate for its verdict, from `gates`;
 none has a rule of its own. `judge` needs only stored values, so it also serves a journal's rows.
+
+For example, a run with chatter and a lost event has two reasons. The first gives FAIL and the
+second INCONCLUSIVE, so the run fails. With `--allow chatter`, only the second counts.
 """
 
 from collections.abc import Iterable, Sequence
@@ -74,7 +77,7 @@ def problem_reason(problem: RunWarning) -> Reason:
 def beyond[Problem: (Reason, RunWarning)](
     problems: Iterable[Problem], others: Iterable[Problem]
 ) -> tuple[Problem, ...]:
-    """Return the problems whose kind and subject a shorter or fault-free run does not have too."""
+    """Return the new problems: those whose kind and subject are not among the `others`."""
 
     def identity(problem: Problem) -> tuple[str | None, str | None]:
         return problem.kind, problem.subject if isinstance(problem, Reason) else problem.joint
@@ -94,8 +97,9 @@ def errors_before_falls(reasons: list[Reason]) -> list[Reason]:
 def status_for(reasons: Sequence[Reason]) -> Status:
     """Return the status of a run for which some reasons count.
 
-    After a substitution, a failure is evidence about another robot, just as a pass would be. On a
-    host that is too slow or whose disk is full, it is evidence about the host.
+    Two categories make a run inconclusive even if it also fails. If a built-in board stood in for
+    the user's code, another robot has failed. If the host was too slow or its disk was full, the
+    host may have caused the failure.
     """
     if any(reason.category in (Category.SUBSTITUTION, Category.HOST_LIMIT) for reason in reasons):
         return Status.INCONCLUSIVE

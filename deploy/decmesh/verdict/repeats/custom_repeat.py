@@ -1,19 +1,23 @@
 """`call_again`, the one way to start custom code outside the user's own run.
 
-1. A repeat starts in a scratch copy, which takes what the code writes.
-2. No copy is perfect, and code that finds other data there is not the code of the run. So the
-   result counts only if the caller accepts it, usually because the copy reproduces the run.
-3. Otherwise it is discarded, and the repeat runs in the real folder if the caller allows that. The
-   exception is code that updates a file that it reads: the real folder has the same state, and must
-   keep it. A temporary folder that is mounted with `noatime` hides such a read.
-4. A user's process never leaves its working folder. If it cannot fork, it uses a fresh process for
-   the copy, and itself for the real folder.
-5. In every folder, `protected_files` keeps the file functions from changing existing files.
-6. `run_outputs` restores the outputs of the own run that other code has changed, if it names them.
+A law that has logged a run of 10 s to `log.csv` must not replace that file with the 30 s of its
+follow-up. These rules keep the user's files as the run has left them:
 
-The comparison sees only the run. Data that first acts after its end, or within the law's noise, is
-taken from the copy unchecked. There, paths, `ctime` and the order of a listing differ, and a
-recursive search does not enter linked folders.
+1. A repeat starts in a scratch copy of the working folder, which receives what the code writes.
+2. No copy is perfect, and code that finds other data there behaves differently. So the result
+   counts only if the caller accepts it, usually because the copy reproduces the run.
+3. Otherwise it is discarded, and the repeat runs in the real folder if the caller allows that. The
+   exception is code that updates a file that it reads, such as a learnt table. It would find the
+   updated file in the real folder too. A temporary folder mounted with `noatime` hides such a read.
+4. The process of a user's script never changes its working folder. If it cannot fork, a fresh
+   process runs the repeat in the copy, and the script's process runs the one in the real folder.
+5. In every folder, `protected_files` keeps the file functions from changing existing files.
+6. Code that bypasses those functions can still change the outputs of the user's run.
+   `run_outputs` restores such a file afterwards, if the code names it.
+
+The check of rule 2 compares only the ticks of the run. Data that first acts after its end, or whose
+effect is smaller than the law's noise, is taken from the copy unchecked. The copy has other paths
+and `ctime`s, its listings have another order, and a recursive search does not enter linked folders.
 
 A run can need several repeats. After a failed wireless election, custom code runs three times: in
 the run, the repeat without faults and the follow-up. Each replaces a log that unprotected code

@@ -1,20 +1,24 @@
 """Whether a lasting sway is a motion that custom code drives on purpose, or an instability.
 
-Driven motion follows the clock of the control law, and forgets everything else. Two repeats
-therefore change what an instability would remember:
+A driven motion, such as a sine of 0.5 Hz in the law's reference, follows the law's clock whatever
+the start was. The phase of an instability depends on the start and on the body. So the run is
+repeated twice with small changes, and the sway is driven if both repeats converge to it:
 
-1. They start on opposite sides of the mean posture. A cycle that locks to the law's own sampling
-   then has opposite phases in them.
-2. They have slightly other masses and a longer election period. Over a long run, this shifts the
-   phase of a cycle that has the frequency of the body or of the elections.
+1. The repeats start 1° to either side of the mean posture. A limit cycle that locks to the law's
+   own sampling then has opposite phases in them.
+2. Their masses differ by 1 %, and their election periods are 3 % and 7 % longer. Over a long run,
+   this shifts the phase of a cycle that has the frequency of the body or of the elections.
 
-A slow runaway can hide beneath a driven sway. It shows in the mean angles, which then move faster
-and faster, and further and further from those of a repeat.
+With a sway of 5° RMS, for example, each repeat must be within 2° RMS of the run.
 
-A limit cycle can also lock to the law's own sine. It then consists of harmonics of that sine, so no
-filter separates the two, and the angles converge. The torque still shows it: a repeat has each
-driven swing at the same tick, but the swings of a cycle somewhat earlier or later. Only the joint
-that sways most is examined, because the elections move the torques of the others.
+Two instabilities can hide within a driven sway, and each has its own check:
+
+- A slow runaway shows in the mean angles. They move faster from quarter to quarter of the run, and
+  ever further from those of a repeat.
+- A limit cycle can lock to the law's own sine. It then consists of harmonics of that sine, so no
+  filter separates the two, and the angles converge. The torque still shows it: a repeat has each
+  driven swing at the same tick, but the swings of a cycle somewhat earlier or later. Only the joint
+  that sways most is examined, because the elections move the torques of the others.
 
 A cycle whose torque swings by less than `SWING_SHARE` of that joint's range can still hide.
 """

@@ -1,7 +1,9 @@
-"""A follow-up that differs from its run because another writer has changed an input.
+"""A follow-up that differs from its run because another program has changed an input file.
 
-Healthy laws differ too: they have noise, or save what they have learnt. So only a file that Python
-code has read and not written counts, and only a command with a journal observes those.
+If the user saves `gains.csv` between a run and its follow-up, the follow-up tests another robot, so
+neither its pass nor its failure counts. But healthy laws differ from their run too: they have
+noise, or save what they have learnt. A changed file therefore counts only if Python code has read
+it and has not written it. Only a command with a journal keeps track of such files.
 """
 
 from decmesh.sweep.user_inputs import edited_inputs

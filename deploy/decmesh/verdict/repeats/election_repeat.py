@@ -1,15 +1,18 @@
 """The repeat without faults that decides whether the settings of a built-in election work.
 
-The analysis of `check` assumes the worst winner, offsets and bus, and typical wireless urgencies.
-It therefore only selects the robots, and its prediction stands only for a run without a repeat.
+`check` predicts failed elections from a formula. It assumes the worst winner, timer offsets and bus
+timing, and typical wireless urgencies, so it also doubts robots that work. Here the formula only
+selects the robots to repeat, and the repeat decides. A run of 10 s gets one of 70 s.
 
-Own timers can take hours to reach their worst offsets. These depend on the order of the skews and
-on the clocks' phases, so the repeat keeps both and lets the clocks drift faster. None of its clocks
-is slow, or the rare late tick of a healthy board would become frequent.
+Boards with their own timers can take hours to reach their worst offsets, so the clocks of the
+repeat drift faster. The offsets depend on the order of the skews and on the clocks' phases, and
+both are kept: skews of -20, 0 and 30 ppm become 190, 580 and 970 ppm. None becomes negative. A slow
+clock misses a tick now and then, and a much slower one would do so far more often than the robot's.
 
-The formula also stands if the repeat decides nothing, as when the change of a module fails an
-election. A user's own ELF gets no repeat. Allowing `late-fault` or `failed-elections` accepts the
-failures of a repeat.
+The formula's prediction stands in two cases. A user's own ELF gets no repeat. And a repeat can
+decide nothing, as when the change of a module fails one of its elections.
+
+Allowing `late-fault` or `failed-elections` accepts the failures of a repeat.
 """
 
 from collections.abc import Collection, Iterator
@@ -110,13 +113,15 @@ def with_repeat(
 
 
 def _judged(repeat: RunMetrics, robot: Scenario, *, is_faster: bool) -> Failures:
-    """The messages have no times, because these would not be the robot's."""
+    """Return the failures of a repeat. They name no times, because its clocks drift faster."""
     is_noisy = is_faster and robot.election.timer == "gossip"
     tolerated = ceil(SLIP_SHARE * repeat.election_count) if is_noisy else 0
     if repeat.failed_elections <= tolerated and not any(_problems(repeat, tolerated)):
         return () if can_continue(repeat) else UNSET
     run, method = repeat.trajectory, "in a repeat without faults"
-    if is_faster:  # A board that wins only at the start would never meet drifted timers.
+    # Real timers have not drifted apart yet while the body straightens up. A board may win only
+    # in that time, so the early failures under a faster drift do not count.
+    if is_faster:
         if (settled_tick := lasting_end(robot, robot.run.ticks)) >= run.end_tick:
             return UNSET
         repeat = RunMetrics(run.rows(slice(settled_tick, run.end_tick)))
@@ -156,13 +161,13 @@ def _remedy(robot: Scenario) -> str:
 
 
 def _without_overruns(board: BoardSettings) -> BoardSettings:
-    """The built-in firmware also leaves its chip, because it elects alike and faster without."""
+    """Remove the overruns, and the chip of built-in firmware, which elects the same without it."""
     mcu = board.mcu if board.controller else None
     return replace(board, mcu=mcu, clock=replace(board.clock, overrun_ticks=()))
 
 
 def _with_faster_drift(robot: Scenario) -> Scenario:
-    """Keep the clocks of a leg that has no drift, or a fast one already."""
+    """Spread the skews of each leg, unless its clocks have no drift or drift fast already."""
     boards, scale = list(robot.boards), min(1.0, PERIOD_TICKS / robot.election.period_ticks)
     for leg in robot.legs if robot.election.has_own_timers else ():
         skews = sorted({boards[i].clock.skew_ppm for i in leg})

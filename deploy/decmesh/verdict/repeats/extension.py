@@ -1,18 +1,23 @@
 """The extension of a follow-up, until the robot's motion has settled or has grown.
 
-1. The added time judges only sway, falls and a final stretch without a leader. Rare link failures
-   would otherwise accumulate.
-2. Only a large growth counts in it. A small one of the first stage stands only for as long as the
-   longer stages show it too.
-3. After the last stage, a sway that does not rise passes up to its `limit_rad`.
-4. A slow robot's last stage is the first in which its sway neither rises nor has grown since the
-   previous stage. With elections, a growing sway can pause for a quarter. A plain run of JSON
-   programs ends there only if it passes, so it never fails where a gate would pass.
-5. An error of custom code ends the evidence. The verdict up to that tick stands.
-6. A drift without an end makes any robot lean further and further, so it gets no extension.
-7. A custom control law can move on purpose. Its growth stands only if no later stage shows that the
-   robot has stopped in a posture that it keeps, or that the law drives the sway. A slow robot has
-   only the next stage for that.
+The follow-up grows in stages of 20, 40, 80, 160 and 320 s. `posture.settling` defines the sway.
+
+1. The added time judges only sway, falls and a final stretch without a leader. If it judged links
+   too, a failure that occurs once in 5 minutes would fail most runs that need the last stage.
+2. Only a large growth counts in the added time: to at least 2°, and 4 times an earlier peak. A
+   small growth in the first stage fails the run only if the longer stages show it too.
+3. After the last stage, a sway that does not rise passes up to its `limit_rad`. A level sway of 3°
+   passes with noisy sensors, whose limit is 6°, and is inconclusive with ideal ones (2°).
+4. Emulated chips and external programs are *slow*. They stop at the first stage whose sway neither
+   rises within it, nor exceeds that of the previous stage by more than 5 %. Both are needed,
+   because with elections a growing sway can pause for a quarter of a stage. A plain run of JSON
+   programs stops there only if it passes, so it never fails where a gate would pass.
+5. An error of custom code ends the evidence. If a law crashes after 100 s, for example, the ticks
+   before the crash decide, and a note names it.
+6. A sensor drift without an end makes any robot lean further and further, so it gets no extension.
+7. A custom control law can move on purpose, for example into a bow of 10°, which looks like a
+   growth. That growth is withdrawn if a later stage shows that the robot has come to rest in a
+   posture that it keeps, or that the law drives the sway. A slow robot gets one more stage for it.
 8. A level sway of such a law passes at any size if the law drives it (`driven_motion`).
 """
 

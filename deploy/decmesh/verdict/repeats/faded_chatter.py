@@ -1,6 +1,8 @@
-"""The decision on chatter that may be turn-taking, if a run or its follow-up ends before it fades.
+"""The decision on chatter that may be harmless turn-taking (`posture.turn_taking`).
 
-Such a swing counts as chatter until a longer run has shown that it fades.
+Two joints that take turns as the leader swing their torques as regularly as chatter does, but that
+swing fades. It counts as chatter until a longer run has shown it to fade. If a swing lasts from 3 s
+to 12 s, for example, a run of 9 s ends within it, and its follow-up withdraws the warning.
 """
 
 from collections.abc import Callable, Iterable, Sequence

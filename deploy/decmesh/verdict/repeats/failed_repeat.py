@@ -1,17 +1,20 @@
 """A failure that the protection of the user's files may have caused. It is inconclusive.
 
-No protection imitates every file function, and none can report a gap: a listing that lacks a file
-succeeds, and healthy code has calls that fail. It only knows whether it `has_interfered` at all.
+In a repeat, the file functions of custom code are replaced so that they change no existing file.
+That imitation has gaps, and cannot tell when the code meets one. A folder listing that lacks a file
+succeeds, for example, and healthy code also has calls that fail. The protection only knows whether
+it `has_interfered` with any call.
 
 1. A follow-up can fail only if its code has got through the ticks of the run, with the motion of
-   the run (`Reproduction`). A later crash counts only if the protection has not interfered. A
-   follow-up that differs and passes still counts, because a law may learn outside its folder.
-2. A plain run never uses the real folder, where code would feed its FIFOs and start its programs
-   again. If the copy cannot repeat the run, that folder might, so the verdict covers only the run.
-   But if the code has failed after the protection interfered with its files alone, the real folder
-   would not help, because it has the same protection. That run is inconclusive.
+   the run (`Reproduction`). If a law ran for 10 s but crashes at 2 s of the repeat, the result is
+   inconclusive. A crash at 15 s counts, unless the protection has interfered. A follow-up that
+   differs from the run and passes still counts, because a law may learn outside its folder.
+2. A plain run never repeats code in the real folder, where it would feed its FIFOs and start its
+   programs again. If the scratch copy cannot repeat the run, the real folder might, so the run is
+   judged without a follow-up. The exception is code that failed after the protection had interfered
+   only with its files. The real folder has the same protection, so that run is inconclusive.
 3. A search has no real run to compare with. Its fault-free trial counts, unless custom code has
-   crashed or gone limp after the protection interfered.
+   crashed or ends without torque after the protection has interfered.
 """
 
 from collections.abc import Collection

@@ -1,4 +1,12 @@
-"""The simulation of a follow-up, and the failures that count in it."""
+"""The simulation of a follow-up, and the failures that count in it.
+
+The *first stage* repeats the run and continues it, usually for 20 s. Every kind of failure counts
+in that stage, unless the run itself has it already. `extension` adds the later stages, which judge
+little more than sway and falls.
+
+If a caller still has the run's own simulation, built-in boards continue in it. That gives the same
+ticks as a repeat (`Simulation.can_become`), and saves simulating the run twice.
+"""
 
 from collections import deque
 from collections.abc import Callable, Iterator
@@ -145,8 +153,9 @@ class _Repeats:
         plan, without_faults = self.plan, cache(self._without_faults)
         try:
             if plan.repeats_elections and _starts_afresh(self.metrics.trajectory.scenario):
-                # Such code may rewrite a log, so the run's own ticks come last. An error must not
-                # hide a fall of the first stage; it recurs below if the result is needed.
+                # Each repeat of such code may rewrite its log. The follow-up goes last, so that the
+                # log ends up with the run's own ticks. An error is ignored here, because it would
+                # hide a fall in the first stage. It is raised again below if the result is needed.
                 with suppress(*OBSTACLES):
                     without_faults()
             repeat = self.continued or self._simulated(finished)
@@ -182,7 +191,8 @@ class _Repeats:
 
         def until(end: int) -> Trajectory:
             run = finished.until(end)
-            # The energy check at the end of the run can make the later checks stricter.
+            # This simulation has had an extra energy check, at the end of the run. That can make
+            # its later checks stricter, so only a repeat decides whether the body diverges.
             return repeat().until(end) if finished.plant.body.diverged else run
 
         return until
@@ -229,9 +239,10 @@ def _isolated(
     plan: FollowUpPlan,
 ) -> FollowUp:
     def checked() -> FollowUp:
-        """Look for edited inputs in the fork, which alone has seen all writes of the code."""
+        """Simulate and check the follow-up. Only its fork knows which files the code wrote."""
         found = work(reproduction.observe)
-        if found.obstacle and not has_all_code(located):  # No protection has caused that.
+        # If this host lacks the code, the protection of the user's files is not the cause.
+        if found.obstacle and not has_all_code(located):
             return found
         is_unrepeated = found.obstacle_kind is ObstacleKind.UNREPEATED
         is_other_run = found.differs or is_unrepeated or found.is_own_run
@@ -239,7 +250,11 @@ def _isolated(
         return withdrawn or unless_failed_repeat(found, reproduction, plan.allow)
 
     def counts(found: FollowUp | None) -> bool:
-        """A gate asks the real folder about a failure of the copy. A plain run never does."""
+        """Accept the result of the scratch copy, or not.
+
+        If the code failed only in the copy, a gate tries again in the real folder. A plain run
+        must not, so rule 2 of `failed_repeat` decides.
+        """
         if found and found.only_in_repeat:
             return plan.needs_copy and stands_in_plain_run(reproduction)
         return reproduction.holds()
@@ -265,7 +280,10 @@ def _other_failures(found: FollowUp, metrics: RunMetrics) -> set[str]:
 
 
 def _obstructed(error: Exception) -> FollowUp:
-    """Let a single run keep its results. A command that judges runs gets the error too."""
+    """Turn an error into an obstacle, so that a single run keeps its results.
+
+    `note_error` also passes it to a test or a study, which stops if the machine is to blame.
+    """
     note_error(error)
     kind = ObstacleKind.FULL_DISK if isinstance(error, CustomWriteError) else UNSET
     return FollowUp(0.0, obstacle=one_line(str(error)), obstacle_kind=kind)
@@ -281,7 +299,8 @@ def _judged(
     differs = bool(is_compared and first_difference(run, longer.trajectory)) or UNSET
     notes = tuple(_trace_notes(run.scenario))
     if is_own_run := not repeats_motion(longer.trajectory, run):
-        # Without a fault to follow, any run of this code is evidence, and each failure counts.
+        # Custom code with unseeded noise moves differently each time. If no fault is open, the
+        # repeat is as good a sample as the run, so it is judged as a run of its own.
         is_calm = not (plan.has_open_faults and (scenario.events or scenario.link_faults))
         if not (is_compared and is_calm and longer.trajectory.end_tick > run.end_tick):
             kind = ObstacleKind.UNREPEATED

@@ -1,6 +1,8 @@
 """Whether a robot fell because a joint without a board was limp. It affects no verdict.
 
-A repeat with brakes decides. Without one, an outage shortly before the fall is the only evidence.
+A repeat in which such joints are braked decides. If the robot fell at 2 s, the limp joints are
+blamed only if the repeat still stands at 5 s. Custom code and long runs get no repeat. For them, a
+limp joint is blamed if it lacked its board within the last 3 s before the fall.
 """
 
 from typing import Any, NamedTuple

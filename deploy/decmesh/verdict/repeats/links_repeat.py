@@ -1,14 +1,17 @@
 """The repeat without events, which keeps a further fault from excusing links that are too poor.
 
-An event excuses the elections that it touches, so `poor_links` may be left with too few to judge.
-If more than half of a run's elections fail, that rule is therefore applied to a repeat that has
-only the `lasting_links`. The recording stores its result.
+`poor_links` fails a run whose lasting links fail most elections, but leaves out the elections that
+an event touches. Suppose that 40 of 50 elections fail under a constant loss, and that a cut touches
+47 of the 50. Three elections are too few to judge, so the cut would let the run pass. If more than
+half of a run's elections fail, that rule is therefore applied to a repeat that has only the
+`lasting_links`. The recording stores its result.
 
-The repeat is as long as the run. A custom election also gets time to react to the start, which
-excuses most of a short run. Such a run needs the repeat even without events, and a longer one.
+The repeat is as long as the run. A custom election is excused while it reacts to the start, which
+can be most of a short run. Such a run needs the repeat even without events, and the repeat lasts
+for twice that reaction time.
 
-1. Built-in boards always get it, also in realtime and without a follow-up. It runs in lockstep,
-   on links that are equivalent per round.
+1. Built-in boards always get the repeat, also in realtime and without a follow-up. It runs in
+   lockstep, on links that are equivalent per round.
 2. Custom code and emulated chips get it as a part of their follow-up.
 3. Any other run is inconclusive, unless it `_shows_sound_links` by itself.
 """
@@ -98,7 +101,11 @@ def _repeat_ticks(run: Trajectory) -> int:
 
 
 def _mostly_fails(leg: RunMetrics) -> bool:
-    """This needs no confidence, so that a fault which happens to save an election hides nothing."""
+    """Return whether more than half of the elections failed.
+
+    Unlike `poor_links`, this asks for no statistical confidence. A fault that happens to save one
+    election could otherwise keep the run from getting its repeat.
+    """
     return 2 * leg.failed_elections > leg.election_count
 
 

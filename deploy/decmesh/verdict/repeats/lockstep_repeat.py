@@ -1,4 +1,7 @@
-"""The repeat of a realtime run in lockstep, which shows the failures that need no slow host.
+"""The repeat of a realtime run in lockstep, which shows whether the host is to blame for a failure.
+
+Suppose that a realtime run misses deadlines and falls at 3 s. Its repeat of 5 s misses none. If
+that falls too, the robot fails. If it stands, `rules.host_limit` makes the run inconclusive.
 
 It runs in-process, with the commands that the run received. As with a follow-up, `FollowUpPolicy`
 decides whether custom code may run again, and the recording stores the result.

@@ -1,4 +1,10 @@
-"""The repeats that decide whether a custom election recovers (`election_verdict`, rules 2 to 5)."""
+"""The repeats that decide whether a custom election recovers (`election_verdict`, rules 2 to 5).
+
+A lasting fault touches every election, so it would excuse a protocol that is broken for good. With
+30 % loss to the end, for example, a protocol may fail most elections of the last 4 s. A repeat then
+heals the links at that point, and runs for another 20 s. The protocol fails only if it does not
+recover in that time.
+"""
 
 from msgspec.structs import replace
 

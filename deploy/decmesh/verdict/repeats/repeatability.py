@@ -16,9 +16,11 @@ from protocol.robot.scenario import ConflictError, ScenarioError
 
 NOT_REPEATABLE = "custom code is not repeatable"
 NOISE_REPEATS_MAX, NOISE_MARGIN = 8, 2.0
-"""A run differs only by noise if it is within this multiple of its repeats' mutual distance."""
+"""A run differs only by noise if it is within this multiple of its repeats' mutual distance. If
+two repeats are 0.1° apart on average, the run must be within 0.2° of one of them."""
 SAME_RAD = radians(0.1)
-"""A repeat is exact, except that a command that arrived during warm-up comes a few ticks later."""
+"""The tolerance on the final pose. A repeat is exact, except that it executes a command that
+arrived during the warm-up a few ticks later."""
 COARSE_CLOCK_LAG_S = 0.02
 """`time()` of the C library reads a clock that is up to one kernel tick behind."""
 
@@ -95,7 +97,7 @@ class Reproduction:
         """Return whether repeats have the motion of the run, or the real folder would not help."""
         try:
             is_final = self._is_exact or (self.has_run and has_updated_input())
-            if not is_final and self._is_noise is None:  # Noise must give one answer per repeat.
+            if not is_final and self._is_noise is None:  # Cached, because noise could flip it.
                 self._is_noise = self._is_within_noise()
             return is_final or bool(self._is_noise)
         except ConflictError:  # No scenario can express the run, whatever the folder.
@@ -117,7 +119,8 @@ class Reproduction:
             nearest_rad = min(nearest_rad, _distance_rad(motion, np.asarray(self.run.angles_rad)))
             if nearest_rad <= NOISE_MARGIN * spread_rad:
                 return True
-            # Equal repeats may have the clock's second as seed, unless one wait changed nothing.
+            # Two equal repeats may both have used the current second as their seed, so wait for the
+            # next one. If all repeats are still equal after one wait, further waits are useless.
             if 0.0 in gaps_rad and (spread_rad or len(motions) == 1):
                 await_next_second(0.0)
             motions.append(motion)
