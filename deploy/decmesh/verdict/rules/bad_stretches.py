@@ -1,8 +1,16 @@
-"""The stretches of a trace with heavy loss or delay that are faults of their own.
+"""The stretches of a link trace whose loss or delay is so heavy that they count as faults.
 
-As for `long_outages`, a stretch counts only if it is materially worse than any whose outcome the
-run has shown. The first window always counts as shown, because a constant condition is no fault.
-The margins exceed the scatter of a stationary log, including its single spikes.
+A trace describes the normal condition of its links, so most of it is no fault. A stretch is one
+only if it is much worse than anything whose outcome the run has already shown. `long_outages` has
+the same rule for outages.
+
+The run has shown the outcome of all but its last `TAIL_S`. Its first `WINDOW_S` always counts as
+shown, because a constant condition is no fault. The trace is averaged over a sliding window of that
+length. A later window is too bad if its mean exceeds `FACTOR` times the worst mean of the shown
+part, plus a margin. The margins exceed the scatter of a steady link, including its single spikes.
+
+Example: a run lasts 10 s, and the worst second of its first 6 s loses 10 % of the frames. The limit
+is 2 * 10 % + 15 % = 35 %. A second with 50 % loss at 8 s is a fault, but one with 30 % is not.
 """
 
 from collections.abc import Iterator
@@ -35,7 +43,11 @@ def bad_stretches(run: EventRange, tick: int) -> Iterator[Fault]:
 
 
 def worse_span(values: Floats, window: int, known: int, margin: float) -> tuple[int, int] | None:
-    """Return the span of the windows whose mean is materially above all in the `known` start."""
+    """Return the first and the end index of the values that are much worse than the first `known`.
+
+    The span covers all windows whose mean exceeds the limit. It is trimmed to begin and end with a
+    value that exceeds the limit itself. Return None if no window exceeds it.
+    """
     sums = np.concatenate([[0.0], np.cumsum(values)])
     means = (sums[window:] - sums[:-window]) / window
     limit = FACTOR * means[: known - window + 1].max() + margin

@@ -1,7 +1,10 @@
-"""Caveats: the reasons why a run may not confirm a requirement that its value meets.
+"""Caveats: the reasons why a run may not confirm a requirement although its value meets it.
 
-The caveats of a run do not depend on its requirements, so a study can store them and apply them to
-requirements that are added later.
+For example, a run that is stopped after 2 of its 10 s meets `fell == 0`, but does not show that the
+robot would have stood to the end. The requirement gets the caveat `no-end`, and is inconclusive.
+
+The caveats of a run do not depend on its requirements. A study can therefore store their names, and
+apply them to requirements that are added later.
 """
 
 from collections.abc import Collection, Iterable
@@ -71,7 +74,7 @@ OPEN_STRETCHES = {
 RANGE_CAVEATS = frozenset({"early-range-end", "no-start"})
 """A run with one of these is a time range."""
 LATER_FALLS = "later-fall", "allowed-later-fall"
-"""The names of that caveat where it fails a gate, and where it does not."""
+"""The two names of the caveat on a fall in the follow-up. Only the first fails a gate."""
 CAVEATS = {
     "time-loss": _time_loss(None),
     "left-time-loss": _time_loss("left"),
@@ -143,8 +146,8 @@ def with_later_fall(names: Iterable[str], *, is_allowed: bool) -> list[str]:
 
 def with_caveats(result: RequirementResult, names: Collection[str]) -> RequirementResult:
     """Add the most serious caveat that concerns a result, if there is one."""
-    # The rest of an unfinished run could also have undone a violation. The message of a time
-    # range needs no objection for that, because it begins with its scope.
+    # A violation gets a caveat only if the run is unfinished, because its rest could have changed
+    # the value. A time range needs none, because its message names the range already.
     doubts_violation = RANGE_CAVEATS.isdisjoint(names)
     for name, (category, objection, measures, voids_value) in CAVEATS.items():
         if voids_value and name in names and result.measure in measures:
@@ -156,7 +159,10 @@ def with_caveats(result: RequirementResult, names: Collection[str]) -> Requireme
 
 
 def with_dropped_signals(result: RequirementResult, run: Trajectory) -> RequirementResult:
-    """Object to a signal's value if reports are missing. An in-process run drops none."""
+    """Add a caveat to a result on a recorded signal if the recording lacks some of its reports.
+
+    An in-process run drops no reports. A result that fails its gate already stays as it is.
+    """
     joint = result.measure.partition(".")[0]
     dropped = run.dropped_signals.get(joint) if is_signal_measure(result.measure) else None
     if not dropped or result.fails_gate:

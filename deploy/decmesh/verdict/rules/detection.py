@@ -119,7 +119,11 @@ def _not_reached(run: Trajectory) -> tuple[str, ...]:
 
 
 def lost_events(metrics: RunMetrics) -> Iterator[LostEvent]:
-    """Yield the warnings about events without effect. They keep their fault, unlike a warning."""
+    """Yield the warnings about events without effect.
+
+    Unlike other warnings, each keeps its faults, so that a follow-up in which they act can
+    withdraw it.
+    """
     run = metrics.trajectory
     yield from metrics.fault_log.lost
     yield from (ignored_fault_warning(run.scenario, fault) for fault in run.ignored_faults)
@@ -476,7 +480,10 @@ def _elections(metrics: RunMetrics) -> Iterator[RunWarning]:
 
 
 def _failure_counts(epochs: Epochs, election: ElectionSettings) -> str:
-    """Count each failed election once. A wrong number of winners precedes a lack of agreement."""
+    """Count the failed elections by cause, each of them once.
+
+    One that has both a wrong number of winners and no agreement counts under the former.
+    """
     causes = epochs.failure_causes(election)
     disagreed = causes.pop(WITHOUT_AGREEMENT, None)
     counts = [f"{rows.sum():,} {cause}" for cause, rows in causes.items() if rows.any()]
@@ -537,4 +544,6 @@ CHECKS: tuple[Callable[[RunMetrics], Iterable[RunWarning]], ...] = (
     overlapping_leases,
 )
 OF_WHOLE_RUN = _substitution, fall_warnings, _deaths, _faults
-"""The checks of single events, which can precede a time range. The others are limited to it."""
+"""The checks of single events, such as a fall. In a time range, they also report an event that
+preceded it. The findings of all other checks are marked as covering only the range.
+"""

@@ -1,7 +1,10 @@
 """The lengths of follow-ups and trials: how long a run continues after the end of its scenario.
 
-1. A timed fault or a disturbance is followed until `TAIL_S` after its end. A fault's end is
-   awaited for `TIMED_S`. A disturbance or a trace counts as permanent after `FOLLOW_UP_S`.
+The first stage of a follow-up ends at the latest of the times that rules 1 to 6 give.
+
+1. A timed fault or a disturbance is followed until `TAIL_S` after its end. The end of a fault is
+   awaited for at most `TIMED_S` after the run. A disturbance or a trace that outlasts the run by
+   `FOLLOW_UP_S` counts as permanent.
 2. A permanent fault, load, reference, force or tilt is followed for another `FOLLOW_UP_S`.
 3. With two legs, a motor or board that is lost for good is also followed until `TWO_LEGS_S` after
    its loss, because the other leg delays the fall.
@@ -10,16 +13,26 @@
    custom election, a failed last election is followed for `FOLLOW_UP_S` (`election_verdict`).
 6. Every run is followed for at least `FOLLOW_UP_S`, because it may fail without a fault.
    If a fault begins after the last election, the requirements on elections cover that time too.
-7. The follow-up then doubles from `FOLLOW_UP_S` up to `SETTLING_S`, until the motion has settled or
-   has grown (`extension`).
-8. It and a trial also go on until a swing that may be turn-taking is decided (`faded_chatter`).
+7. Further stages double the length of the follow-up, from `FOLLOW_UP_S` up to `SETTLING_S`, until
+   the motion has settled or has grown (`extension`).
+8. A regular swing of the torques may be chatter, or only boards that take turns. A follow-up and a
+   trial go on until that is decided (`faded_chatter`).
+
+Example: a run of 10 s is followed until 30 s (rule 6). With a cut that heals at 40 s, it is
+followed until 44 s (rule 1). With two legs and a board that is lost at 8 s, it is followed until
+38 s (rule 3). The further stages end at 50, 90, 170 and 330 s (rule 7).
 
 A trial is a run to which a search adds faults. It has up to three lengths, and the first failure is
 its outcome:
 
-- `own`: exactly as in `decmesh run`, so that no longer run can dilute it.
-- `extended`: by rule 1 for the longest fault of the search, if the trial's fault is late.
-- `follow-up`: for a claim, that of a run with the same fault as an event.
+- `own`: exactly as in `decmesh run`, so that no longer run can dilute a failure.
+- `extended`: longer by the search's longest fault and by `TAIL_S`. A trial needs it only if its own
+  fault comes too late for rule 1.
+- `follow-up`: for a claim, as long as the follow-up of a run with the same fault as an event. In
+  other searches, the follow-up begins after the extended run.
+
+Example: with a scenario of 10 s and outages of up to 1 s, the lengths are 10 s, 15 s, and 30 s for
+a claim or 35 s otherwise.
 
 A repeat that answers another question has its length in its own module: `election_repeat`,
 `links_repeat`, `lockstep_repeat`, `limp_fall` and `measures/calm`. The runs of `explain` and `tune`
@@ -118,12 +131,16 @@ class TrialLengths(NamedTuple):
     def always_follows(self, *, is_lasting: bool, can_hide_state: bool) -> bool:
         """Return whether a trial needs its follow-up although the robot moves as without faults.
 
-        A claim promises that each of its faults passes as an event. The motion does not show that
-        if the fault lasts, or if custom code can keep a trace of it.
+        A claim promises that each of its faults would pass as an event of the scenario. A normal
+        motion does not show that if the fault lasts, or if custom code can remember it.
         """
         return self.is_claim and (is_lasting or can_hide_state)
 
 
 def motion_needs(length: Length, *, deviates: bool) -> bool:
-    """Return whether an unrecovered trial continues. The fault-free motion needs no follow-up."""
+    """Return whether a trial that has not recovered needs a run of this length.
+
+    It always needs the extended run. It needs the follow-up only if its motion `deviates` from that
+    of the run without faults.
+    """
     return length == "extended" or deviates

@@ -1,22 +1,30 @@
 """The verdict on a custom election, including the failures with which a run ends.
 
-`network/election_recovery` finds the failures that no later election can excuse. A series that is
-still open needs the time after the run:
+A *series* is a sequence of failed elections, and an election is *untouched* if no injected fault
+acted on it. `network/election_recovery` finds the failures that no later election can excuse. A
+series that is still *open* at the end of the run may yet recover, so these rules decide it:
 
-1. In the run itself, it fails once its untouched elections cover `TAIL_S`, unless a follow-up shows
-   its end. A shorter one leaves a run without a follow-up undecided.
-2. At the end of a follow-up's first stage, it fails on the same condition.
-3. Continuing loss or delay, or a cut that a spare link bridges, can touch every election, and would
-   so excuse a protocol that is broken for good. If most elections of the last `TAIL_S` fail under
-   these, a repeat heals the links at that point, and the protocol must recover in it.
+1. The run fails if the untouched elections of the series cover `TAIL_S`, less two periods, unless a
+   follow-up shows that a leader follows. With a shorter series and no follow-up, it is undecided.
+2. The same length fails a series that is open at the end of the follow-up's first stage. Under
+   the faults of rule 3, a series that has lasted less than `FOLLOW_UP_S` is left to that rule.
+3. Continuing loss or delay, or a cut that a spare link bridges, can touch every election. It would
+   so excuse a protocol that is broken for good. If most elections in the last `TAIL_S` of that
+   stage fail under such a fault, a repeat heals the links there, and the protocol must recover.
 4. A lasting fault can also hide failures that it did not cause. If any election of a scenario's
-   follow-up fails, the protocol must pass a repeat without faults. A trial needs none, because its
-   search has that run already. Nor does a robot that is never whole, because a cut or an outage
-   lasts from its first election to its end.
-5. A permanent cut or outage does not excuse a `lost_leader`. Beside loss or delay, that must also
-   occur in a repeat in which these end, and the cuts and outages remain.
+   follow-up fails, the protocol must therefore pass a repeat without faults. A trial needs none,
+   because its search has that run already. Nor does a robot in which a cut or an outage lasts from
+   the first election to the end, because it never runs as a whole.
+5. A permanent cut or outage does not excuse a `lost_leader`. If loss or delay acts too, the leader
+   must also be lost in a repeat in which these end, while the cuts and outages remain.
 
-Free timers that are too far apart are unexcused under a built-in protocol too.
+`recovery_repeat` applies rules 2 to 5 to the follow-up, and simulates their repeats.
+
+Example: with an election every 0.1 s, rule 1 needs 3.8 s. A run of 10 s has a cut from 2 s to 3 s,
+after which no election has a winner. These cover about 7 s, so the run fails unless its follow-up
+finds a leader. After a cut from 7 s to 8 s, they cover about 2 s, and only a follow-up can decide.
+
+A built-in protocol has one failure without an excuse too: free timers that are too far apart.
 """
 
 from collections.abc import Iterator
@@ -67,7 +75,10 @@ def certain_loss(leg: RunMetrics) -> Problem | None:
 
 
 def drift_reason(metrics: RunMetrics, follow_up: FollowUp | None) -> Reason | None:
-    """Return the certain failure of drifting timers, which can lie beyond any follow-up."""
+    """Return the failure that drifting timers must cause some day, perhaps after any follow-up.
+
+    Return None if the timers cause none, or if the run's elections have failed already.
+    """
     has_failed = any(is_faulty(leg, follow_up) for _, leg in named_legs(metrics))
     if has_failed or (text := drift_text(metrics.trajectory.scenario)) is None:
         return None
@@ -102,7 +113,10 @@ def is_never_whole(metrics: RunMetrics) -> bool:
 
 
 def has_had_its_time(leg: RunMetrics, series: OpenSeries) -> bool:
-    """Return whether a series has had its time. A fault also touches an epoch at each end of it."""
+    """Return whether the untouched elections of an open series last long enough to fail it.
+
+    The limit is two periods below `TAIL_S`, because a fault also touches an epoch at each end.
+    """
     scenario = leg.trajectory.scenario
     needed_ticks = timed_end(scenario, 0) - 2 * scenario.election.period_ticks
     return series.untouched_ticks >= max(needed_ticks, 1)

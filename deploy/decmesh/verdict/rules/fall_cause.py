@@ -1,4 +1,8 @@
-"""The faults that preceded a fall, as terminal, summary, report and live page name them."""
+"""The faults that preceded a fall. Terminal, summary, report and live page all use these texts.
+
+They change no verdict. A fault is named if it ended at most `RECENT_S` before the fall. For a fall
+at 8 s, that includes a cut that ended at 5.5 s, but not one that ended at 4 s.
+"""
 
 from collections.abc import Iterable
 

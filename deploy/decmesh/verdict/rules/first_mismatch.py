@@ -1,10 +1,16 @@
-"""The tick in which a law leaves its baseline, and the text of a violated limit on the mismatch.
+"""The tick in which a control law departs from its baseline, and the text of a violated limit.
 
-The text changes no verdict. It describes the first violation, because later ones follow from it. A
-difference can grow slowly, so it begins where it last was a small share of the limit.
+A board with a baseline runs both laws on the same inputs, and `mismatch_nm` measures the difference
+of their torques. The text changes no verdict. It describes the first violation of a limit on that
+measure, because later ones usually follow from it.
 
-Of the signals that both laws record, it names the one whose difference began first; among equals,
-the one that the law records first. An earlier difference that had ended by then caused nothing.
+A difference can grow slowly, so the text also gives its onset: the tick since which it has stayed
+above `ONSET_SHARE` of the limit. Example: under `hip.mismatch_nm <= 0.5`, a difference that rises
+past 0.05 N m at 1.2 s and past 0.5 N m at 1.5 s has its onset at 1.2 s.
+
+If both laws record signals of the same name, the text names the signal that began to differ first.
+If several began in the same tick, it names the one that the law records first. A signal that agreed
+again more than `LASTING_TICKS` before the onset is not named for that earlier difference.
 """
 
 from collections.abc import Iterator
@@ -80,7 +86,8 @@ def first_mismatch(run: Trajectory, limit: Requirement) -> FirstMismatch | None:
 def mismatch_tick(run: Trajectory, board: int) -> int | None:
     """Return the tick that the report and the playback mark as a board's first mismatch.
 
-    The laws part there before they exceed the joint's limits, or else the default one.
+    It is the earliest onset of a violation of the scenario's limits on that joint. Without such a
+    limit, the default of `LOAD_SHARE` times the joint's m g h applies.
     """
     if not is_compared(run, board):
         return None
@@ -122,7 +129,10 @@ def _offer(run: Trajectory, accepted: Requirement) -> str:
 
 
 def accepted_nm(value_nm: float) -> float:
-    """Return a round limit that accepts a positive mismatch."""
+    """Return a round limit that accepts a positive mismatch with `HEADROOM`.
+
+    It is 1, 2 or 5 times a power of ten. A mismatch of 0.3 N m needs at least 0.6, and so gets 1.
+    """
     least_nm = min(HEADROOM * value_nm, 1e307)
     limits = (float(f"{digit}e{floor(log10(least_nm))}") for digit in (1, 2, 5, 10))
     return next(limit for limit in limits if limit >= least_nm)
@@ -138,7 +148,10 @@ def _rows_until(row: int) -> slice:
 
 
 def _start(differs: Flags) -> int:
-    """Return the first index of the stretch that leads up to the last one."""
+    """Return the index at which the last unbroken stretch of true values begins.
+
+    The last value counts as true, because it is the row that is to be explained.
+    """
     equal = np.flatnonzero(~differs[:-1])
     return int(equal[-1]) + 1 if len(equal) else 0
 
@@ -199,7 +212,7 @@ def _distinct(one: float, other: float) -> tuple[str, str]:
 
 
 def _change(run: Trajectory, board: int, row: int) -> str:
-    """Describe the board, and a recent change of it."""
+    """Describe the state of a board in a row, and any change of it in the last `RECENT_S`."""
     first = max(row - round(RECENT_S / run.tick_s), 0)
     states, enabled = run.state[first : row + 1, board], run.enabled[first : row + 1, board]
     state = State(states[-1]).name.lower() if states[-1] else "absent"
@@ -212,7 +225,7 @@ def _change(run: Trajectory, board: int, row: int) -> str:
 
 
 def _event(metrics: RunMetrics, row: int) -> str:
-    """Name the latest event, other than those that set the run up."""
+    """Name the latest start or end of a fault before a row. Those of the first ticks are setup."""
     run, tick = metrics.trajectory, metrics.trajectory.start_tick + row
     earlier = (f for f in metrics.fault_log.intervals if len(run.joints) < f.first_tick <= tick)
 

@@ -1,14 +1,18 @@
-"""The failures of a realtime run that are no evidence against the robot, because of its host.
+"""The failures of a realtime run that the host may have caused, and so are not the robot's.
 
-A robot whose loops run late can fall, sway or lose a board although it would stand at the
-configured rate. Such a run is inconclusive. It never passes, and it keeps its warnings and its exit
-code. It remains a failure in these cases:
+If the host misses the rate, the control loops run late. The robot can then fall, sway or lose a
+board although it would stand at the configured rate. Such a run is inconclusive. It never passes,
+and it keeps its warnings and its exit code. It remains a failure in these cases:
 
-1. A failure does not depend on timing: a crash, a silent link, a violated requirement, or the loss
-   of a board that no stall of the plant explains.
-2. A board's custom code overran its own period.
-3. The repeat in lockstep fails in the same way.
-4. There is no such repeat, and an injected fault precedes a failure of the body.
+1. One of its failures does not depend on timing: a crash, a silent link, a violated requirement, or
+   the loss of a board that no stall of the plant explains.
+2. A board's custom code took longer than its own period (`own_overruns`).
+3. The repeat in lockstep, which has no deadlines, fails in the same way.
+4. There is no such repeat, and the body failed after an injected fault had begun.
+
+Example: the hip misses 5 % of its deadlines, where 1 % is tolerated, and the body falls at 3 s. The
+run is inconclusive if its repeat in lockstep stands, and fails if that falls too. Without a repeat,
+it fails if there was a push at 2 s, and is inconclusive if nothing was injected.
 """
 
 from collections.abc import Sequence
@@ -41,7 +45,11 @@ def needs_lockstep_repeat(run: RunMetrics, judgement: Judgement, gate: Gate) -> 
 def with_host_limit(
     run: RunMetrics, judgement: Judgement, gate: Gate, lockstep: LockstepRepeat | None
 ) -> Judgement:
-    """Add the host's limit if it explains every failure that counts, or else the true cause."""
+    """Make a failed run inconclusive if its host can explain every failure that the gate counts.
+
+    In cases 2 and 3, the run still fails, and its main reason also names that cause. `lockstep` is
+    the result of the repeat in lockstep; None if the run got none.
+    """
     failures = _failures(judgement, gate)
     if run.realtime is None or (problem := _explanation(run, failures)) is None:
         return judgement
@@ -133,7 +141,10 @@ def _follows_fault(metrics: RunMetrics, kinds: Sequence[str]) -> bool:
 
 
 def _shared_failure(kinds: Sequence[str], lockstep: LockstepRepeat) -> str | None:
-    """Return a failure that both runs have. A fall includes the lesser failures of the body."""
+    """Return a kind of failure that both the realtime run and its repeat have; None if none.
+
+    A fall of the repeat matches any failure of the body in the run, such as a growing sway.
+    """
     if shared := [kind for kind in kinds if kind in lockstep.failures]:
         return shared[0]
     is_of_the_body = any(kind not in _NOT_OF_THE_BODY for kind in kinds)

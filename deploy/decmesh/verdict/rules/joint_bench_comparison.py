@@ -1,10 +1,14 @@
-"""The runs that only compare laws with their baselines, on a bench. They need no second run.
+"""The runs that only compare control laws with their baselines on a bench. They are not repeated.
 
-1. The mismatch is measured in the run itself, and a follow-up adds nothing to it.
-2. The warnings about the body and the elections are allowed, including `late-fault`. A fall cannot
-   be allowed, so each joint must be locked, or be a compared joint that a spring holds.
-3. The repeat of custom code gives only a note. Both laws get the same inputs, so a law that is not
-   deterministic has a mismatch anyway.
+A run is such a comparison if it requires only limits like `hip.mismatch_nm <= 0.01`, allows all the
+warnings in `OF_BASELINE`, and has a body that cannot fall. A second run could add nothing:
+
+1. The mismatch is measured in the run itself, so a follow-up does not change it.
+2. The warnings about the body and the elections are allowed, including `late-fault`. Only a fall
+   cannot be allowed. Each compared joint must therefore have a passive spring, and each other joint
+   must be jammed at the end of the run.
+3. The check that custom code is deterministic would give only a note. Both laws get the same
+   inputs, so a law that is not deterministic shows a mismatch anyway.
 """
 
 from collections.abc import Collection

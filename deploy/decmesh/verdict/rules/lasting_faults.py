@@ -1,14 +1,19 @@
 """Whether the network still has a fault when a run ends, whatever was repaired before.
 
-A network has not recovered in any of these cases:
+The recovery time of such a run is undefined. Otherwise the quick repair of one fault could meet a
+limit while another fault remains. A network has not recovered in any of these cases:
 
-1. An electing board is missing. A detached module is not an outage.
+1. A board that takes part in elections is missing. A module that was detached on purpose is not.
 2. Dead links, which are cut or lose every frame, divide the boards. This holds even if elections
    succeed, as they do across a one-way cut while the most urgent board is on its sending side.
 3. Dead links leave a route between all boards, but no correct election has shown that it suffices.
 4. None of the last `FINAL_ELECTIONS` reached agreement, or none since the last lasting link fault
    began. A few elections do not decide, because loss fails some at random. A quorum's winner does
    not count, because a majority can elect one without a board that is lost for good.
+
+Example for rule 4: if a lasting loss begins 8 elections before the end, and none of these reaches
+agreement, the network has not recovered. If it begins only 3 before the end, which is below
+`SINCE_FAULT_MIN`, all of the last 20 must have failed.
 """
 
 from collections.abc import Collection

@@ -1,17 +1,25 @@
-"""The values of a follow-up that requirements on elections must meet too.
+"""The values of a follow-up that the requirements on elections must meet too.
 
-1. A limit on an overlap or on a time without a leader, because it holds for every tick.
-2. With a custom election, that no election has several winners. A protocol with state can react to
-   a fault many elections later.
-3. All of them if a fault begins too late for any election of the run to see it. The run's own
-   value is then no evidence.
-4. A limit on the longest time to leader, if the follow-up has a long stretch without one. As in
-   the measure, only a correct election ends it, even if a single board is enabled meanwhile.
-   A stage that ends in such a stretch also counts for `overlap_ms` and `leaderless_ms`.
-5. An overlap or a gap with which the last stage ends confirms no upper limit (`open_stretches`).
+A requirement is normally decided by the run's own ticks. These are the exceptions:
 
-Rules 1 to 3 concern only the first stage. Every follow-up stores the values of rules 1, 2 and 4,
-because `Result.require` and a resumed study can add a requirement after the run.
+1. A limit on `overlap_ms` or `leaderless_ms` holds for every tick. Under `overlap_ms <= 10`, two
+   leaders for 50 ms in the follow-up violate it.
+2. With a custom election, `several_enabled == 0` covers the follow-up too. A protocol that
+   keeps state can react to a fault many elections later.
+3. All requirements on elections cover the follow-up if a fault begins after the start of the run's
+   last election, because the run's own values then show nothing about that fault. In a run of 10 s
+   that elects every 0.1 s, this applies to a cut at 9.95 s, but not to one at 9.85 s.
+4. A limit on `leader_max_ms` covers any wait for a leader that reaches `LEADERLESS_S`. Under
+   `leader_max_ms <= 500`, a wait of 6 s in the follow-up violates it by this rule, but one of 2 s
+   does not. As in the measure, only a correct election ends the wait, even if a single board is
+   enabled meanwhile. If a stage of the follow-up ends in a `leaderless` stretch, its values of
+   `overlap_ms` and `leaderless_ms` count too.
+5. If the last stage ends within an overlap or a gap, its length is unknown. It can therefore
+   confirm no upper limit (`open_stretches`).
+
+Rules 1 to 3 concern only the first stage of the follow-up, and not its extension. Every follow-up
+stores the values of rules 1, 2 and 4 even without such a requirement, because `Result.require` and
+a resumed study can add one after the run.
 """
 
 from msgspec import UNSET, structs

@@ -1,10 +1,17 @@
 """The judgement of faults and disturbances whose outcome a completed run does not show.
 
-A follow-up decides them. A run without one is inconclusive, and gets a warning by a time rule: a
-fault began in its last `LATE_S`, or in the last `UNDECIDED_S` if it lasts to the end. Both times
-shrink with a run shorter than `FULL_RUN_S`, so that it can have faults at all, unless it ends with
-a load-bearing joint that moves without drive. A trace is no fault, but one of its `long_outages` is
-late if it reaches into that time.
+Normally a follow-up decides these open faults. A run that has open faults but no follow-up is
+inconclusive. It also gets the warning `late-fault` if the *time rule* applies:
+
+1. A fault that has ended is late if it began in the last `LATE_S` of the run.
+2. A fault that lasts to the end is late if it began in the last `UNDECIDED_S`.
+3. In a run shorter than `FULL_RUN_S`, both times shrink in proportion, so that it can have faults
+   at all. They do not shrink if it ends with a load-bearing joint that moves without drive.
+4. A link trace is no fault. One of its `long_outages` is late by the rules above, and also if it
+   ends in the last `LATE_S`.
+
+Example: in a run of 10 s, a brief cut is late from 9 s on, and a permanent one from 7 s on. In a
+run of 5 s, they are late from 4.5 s and from 3.5 s on.
 """
 
 from collections.abc import Collection, Sequence
@@ -39,7 +46,10 @@ FILE_LIMIT = (
 def late_reason(
     run: Trajectory, faults: Sequence[OpenFault], follow_up: FollowUp | None, allow: Collection[str]
 ) -> Reason | None:
-    """Return the reason that the open faults give. It is a warning if it has a kind."""
+    """Return the failure of the follow-up, or else the reason why the open faults stay undecided.
+
+    A reason that has a kind is also shown as a warning. Return None if there is no objection.
+    """
     if follow_up is not None and follow_up.obstacle is None:
         return _later_failure(run, faults, follow_up, allow)
     if not faults:
@@ -64,7 +74,7 @@ def late_reason(
 def with_remedy_for_host(
     reason: Reason, run: Trajectory, faults: Sequence[OpenFault], launched: Scenario
 ) -> Reason:
-    """Replace the remedy for a missing follow-up on a host without the code, as when deployed."""
+    """Replace the advice if this host lacks the code for a follow-up, as a deployed plant may."""
     lacks_code = can_follow(launched) and not has_all_code(launched)
     if reason.category is Category.LATER_FAILURE or not lacks_code:
         return reason
@@ -119,7 +129,8 @@ def _names(run: Trajectory, faults: Sequence[OpenFault]) -> str:
 
 def _late_finding(run: Trajectory) -> str | None:
     """Name the faults and disturbances to which the time rule applies."""
-    # A heal may leave a milder fault. No other command shares its tick.
+    # A heal can leave a milder fault, which then begins in the tick of that heal. It is no new
+    # fault, so it cannot be late. No other command shares that tick.
     kinds = FaultKind.LINK, FaultKind.SENSOR, FaultKind.MOTOR
     remaining = {(heal.tick, kind) for heal in fault_history(run).links.heals for kind in kinds}
     started = (

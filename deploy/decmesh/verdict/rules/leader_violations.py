@@ -1,12 +1,14 @@
 """The overlap or gap that first violates a limit on `overlap_ms` or `leaderless_ms`.
 
-The text changes no verdict. It describes the first violation and not the longest, because a later
-one may only follow from the damage of the first.
+An overlap is a time with several leaders, and a gap is a time with none. The text changes no
+verdict. It describes the first violation and not the longest, because a later one may only follow
+from the damage of the first. Under `leaderless_ms <= 100`, with gaps of 50, 200 and 900 ms in this
+order, it describes the gap of 200 ms.
 
-A fault is named as the cause only if it is the one candidate, and `leader_causes` connects it with
-the stretch too. Several candidates are listed, because only a repeat can decide between them.
-A custom rule can also fail by itself, so neither a random fault nor one that precedes its first
-decision is named as the cause.
+A fault is named as the cause only if it is the only candidate, and `leader_causes` also connects it
+with the stretch. Otherwise the candidates are only listed, because it would take a repeat to decide
+between them. A custom election can also fail by itself. With one, random loss or delay is therefore
+never named as the cause, and neither is a fault that began before the first decision.
 """
 
 from collections.abc import Iterable, Iterator

@@ -1,6 +1,8 @@
-"""The report of a robot that ends without a single leader: in its verdict, a note and a count.
+"""The texts about a robot that ends without a single leader.
 
-It changes no status. A user who allows `failed-elections` has accepted it, and gets no report.
+They are a clause in the verdict, a note with advice, and a count of such runs in a study or a
+claim. They change no status. A user who allows `failed-elections` has accepted this ending, and
+gets none of them.
 """
 
 from collections.abc import Collection, Iterable, Sequence

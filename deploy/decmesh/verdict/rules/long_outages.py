@@ -1,9 +1,13 @@
-"""The outages of a trace that are faults of their own.
+"""The outages of a link trace that are so long that they count as faults.
 
-A trace is a condition of its links, like a constant loss, and it repeats. A run therefore always
-ends shortly after one of its outages. That leaves nothing open if the run has already shown the
-outcome of a similar one. An outage is a fault only if it is materially longer than all of those, by
-the rule that also applies to the part of a trace that the run omits (`unused_part`).
+A trace describes the normal condition of its links, like a constant loss, and it repeats. A run
+therefore always ends shortly after one of its outages. That leaves nothing open if the run has
+already shown the outcome of a similar outage, which it has `TAIL_S` after that outage's end. So an
+outage is a fault only if it exceeds `OUTAGE_FACTOR` times the longest of those, plus
+`OUTAGE_MARGIN_S`. `unused_part` applies the same limit to the part of a trace that a run omits.
+
+Example: a run lasts 10 s, and the longest outage that ended in its first 6 s took 100 ms. The limit
+is 2 * 100 ms + 25 ms = 225 ms. An outage of 300 ms at 9 s is a fault, but one of 200 ms is not.
 """
 
 from decmesh.metrics.injected.fault_log import trace_outages

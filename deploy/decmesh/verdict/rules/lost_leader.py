@@ -1,15 +1,22 @@
-"""The lack of a single leader that a permanent cut or outage does not excuse.
+"""A custom election that finds no single leader after a permanent cut or outage, although it could.
 
-Such a fault touches every election, and would so excuse a custom protocol that never replaces its
-leader. The remaining boards *can elect* if all of these hold:
+A fault excuses the elections on which it acts. A permanent one acts on all of them, and would so
+excuse a protocol that never replaces its lost leader. It is no excuse if the remaining boards *can
+elect*, which means that all of these hold:
 
-1. They are a majority, and all of them drive their joints. An isolated board is never enabled.
-2. They are not partitioned, and the rounds suffice for their longest route. A link counts only if
-   both of its directions work.
+1. They are a majority of the robot's boards, and each of them drives its joint. None is in the
+   state `isolated`, in which a board is never enabled.
+2. They are not partitioned, and an election has enough rounds for the longest route between them. A
+   link counts only if both of its directions work.
 3. No other fault acts on them, apart from loss and delay, and no other leg pauses their winner.
 
-The cuts and outages must have lasted for `FOLLOW_UP_S`, and the lack must cover the second half of
-that time. Loss and delay can keep a sound protocol from electing, so they leave the case open.
+The cuts and outages must have lasted for `FOLLOW_UP_S`, and the single leader must have been
+missing for the second half of that time. Loss and delay can keep a sound protocol from electing, so
+with these the finding `is_impaired`, and only a repeat without them decides.
+
+Example: the hip of three boards is unplugged for good at 5 s, and the follow-up ends at 30 s. Ankle
+and knee keep driving, and are connected. The protocol fails if it has had no single leader since
+20 s or earlier.
 """
 
 from typing import NamedTuple

@@ -32,8 +32,9 @@ class OpenFault(NamedTuple):
 
     fault: Fault
     decided_tick: int
-    """The duration of a run that shows it."""
+    """The tick up to which a run must go on to show the outcome."""
     is_lasting: bool = False
+    """Whether it counts as permanent."""
 
 
 def followed_s(run: Trajectory, longer: RunMetrics) -> float:
@@ -86,6 +87,10 @@ def open_faults(
 
 
 def _faults(planned: EventRange, end_tick: int) -> list[Fault]:
+    """Return the injected faults, and the parts of link traces that count as faults.
+
+    A bad stretch that lies within a long outage is left out, because it is the same fault.
+    """
     outages = long_outages(planned, end_tick)
     stretches = (
         each
@@ -98,7 +103,12 @@ def _faults(planned: EventRange, end_tick: int) -> list[Fault]:
 def _ending_later(
     run: Trajectory, facts: dict[str, Any], faults: Iterable[Fault], horizon_tick: int
 ) -> dict[Fault, Fault]:
-    """Map each timed fault that reaches the horizon to the same one with its awaited end."""
+    """Find the real ends of the timed faults that are still active at the horizon.
+
+    `faults` are cut off at the horizon, so they look permanent. Each one that does end is mapped to
+    itself with that end, or with the latest end that a follow-up awaits. After a run of 10 s, the
+    horizon is at 30 s. A cut until 40 s then gets that end, and a cut until 1,000 s gets 310 s.
+    """
     reaching = {
         each
         for each in faults

@@ -1,14 +1,22 @@
 """The overlaps and gaps whose end was never seen. They confirm no upper limit, however large.
 
-A healthy run can end within a hand-over, a fail-over or a timed fault, so not every one counts:
+An overlap is a time with several leaders, and a gap is a time with none. A run that ends 2 s into a
+gap meets `leaderless_ms <= 5000` by its value, but the gap might have lasted for ever. A leader
+might also have followed, so the requirement is inconclusive. A violation stays a violation.
 
-1. At the end of a follow-up, it must belong to a final stretch of `leaderless`.
-2. Without a follow-up, it must include `STALLED_S` in a row without a timed fault of the network.
-   Timed faults are ignored if it began within `STALLED_S` after a permanent cut or outage.
+A healthy run can end within a hand-over, a fail-over or a timed fault. An unended stretch therefore
+counts only in these cases:
+
+1. At the end of a follow-up, it must belong to a final stretch of `leaderless`, which has lasted
+   at least `LEADERLESS_S`.
+2. Without a follow-up, it must include `STALLED_S` in a row during which no timed fault of the
+   network is active. Timed faults are no excuse if the stretch began within `STALLED_S` after a
+   permanent cut or outage, because that is then the likely cause.
 3. At a fall, after which nothing is simulated, it must have lasted `STALLED_S`, or a cut or an
    outage must still be in force.
 
-A leader might still follow, so the requirement is inconclusive. A violation stays a violation.
+Example for rule 2: a run of 10 s has no leader from 8.5 s on. That gap counts. It does not count if
+a link was cut from 8.5 s to 9.8 s, because only 0.2 s of it are then without a fault.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -70,7 +78,10 @@ def _of_stretches(stretches: Iterable[Leaderless]) -> Iterator[tuple[str | None,
 def _unended(
     run: RunMetrics, ticks_min: int, faults: Sequence[OpenFault] = ()
 ) -> Iterator[tuple[str | None, str]]:
-    """Yield the leg and the measure of each stretch that ends a run, and is long without excuse."""
+    """Yield the leg and the measure of each overlap or gap with which a run ends.
+
+    It must include `ticks_min` consecutive ticks that none of the `faults` excuses.
+    """
     end_tick = run.trajectory.end_tick
     for side in run.legs or (None,):
         for name, ticks in unended_ticks(run.legs[side] if side else run).items():

@@ -13,7 +13,11 @@ from protocol.robot.events import Admission, Event, Plug, Ready
 
 
 def planned_range(run: Trajectory, facts: dict[str, Any], tick: int) -> EventRange:
-    """Return an empty time range at a later tick, with the events that are executed before it."""
+    """Return the run's events together with those that it would execute up to a later tick.
+
+    The result is an empty time range at that tick. It has no samples, but the functions on faults
+    accept it, and so show when each open fault will end.
+    """
     queued = (*unreached_events(run, facts).events, *run.scenario.rig.late_plugs)
     plugs = [  # The boots that outlast the run are repeated, so that the queue gets their ends.
         (boots[-1].first_tick, Plug(board))

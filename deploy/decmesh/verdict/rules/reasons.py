@@ -56,6 +56,8 @@ def without_final_deaths(run: Trajectory, warnings: list[RunWarning]) -> list[Ru
     """Omit the warnings about boards that exited just before a run was stopped or killed.
 
     After a kill of the launcher, each process stops by itself, and the plant need not be the first.
+    In a run that stops at tick 5,000, a board that exited at tick 4,900 therefore gets no warning,
+    but one that exited at tick 4,700 does (`SHUTDOWN_TICKS`).
     """
     if run.ending not in (STOPPED, CUT_OFF):
         return warnings
@@ -79,7 +81,7 @@ def requirement_reasons(results: Iterable[RequirementResult]) -> Iterator[Reason
 def substitution_cases(
     group: str, reasons: Iterable[Reason], allow: Collection[str]
 ) -> list[JunitCase]:
-    """Return a failed case if a substitution counts."""
+    """Return a failed JUnit case if the scenario's own code did not run, unless that is allowed."""
     kind = WarningKind.SUBSTITUTED_BOARD.value
     if kind in allow or all(reason.kind != kind for reason in reasons):
         return []

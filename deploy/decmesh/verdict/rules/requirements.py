@@ -1,11 +1,16 @@
 """Judge a run against requirements on its measures.
 
-Leaving failures out must not help to meet a requirement. An undefined value violates it, and in a
-percentile over elections, each election without a result ranks as infinite. The recovery time is
-undefined if the network does not work at the end. Otherwise a run without a heal or plug has
-nothing to recover from, so it is 0. All values of a diverged run are undefined.
-The follow-up gives the time to leader of the epochs that the run leaves without one, and the end
-of a fail-over. A fail-over without an end violates every requirement on it.
+Leaving failures out must not help to meet a requirement. Therefore:
+
+1. An undefined value violates every requirement. All values of a diverged run are undefined.
+2. In a percentile of the time to leader, an epoch that never gets a leader ranks as infinite. If 1
+   of 100 epochs gets none, `leader_max_ms <= 500` is violated, however quick the other 99 were.
+3. A fail-over without an end violates every requirement on it.
+4. The recovery time is undefined if the network does not work at the end. If it works, and the run
+   had neither a heal nor a plug, there was nothing to recover from, so the time is 0.
+
+A run can end while it waits for a leader. Its follow-up then supplies the missing times of rules 2
+and 3, so that they are not infinite merely because the run ended there.
 
 A requirement that is met is still inconclusive if the run does not confirm it; see `caveats`.
 """
@@ -74,7 +79,7 @@ class Evidence(NamedTuple):
     limited_values: Mapping[str, float | None]
     """The values of the follow-up that count against an upper limit (`late_elections`)."""
     election_values: Mapping[str, float | None]
-    """Those that count against any requirement."""
+    """The values of the follow-up that count against any requirement, after a late fault."""
 
 
 def check_requirements(scenario: Scenario, *, recorded: bool = False) -> None:
@@ -185,7 +190,12 @@ def decide(
     remarks: Mapping[str, str],
     evidence: Evidence,
 ) -> RequirementResult:
-    """Decide a requirement, for a run or a stored row. Each remark explains a measure's value."""
+    """Decide a requirement, for a run or for a stored row of a study.
+
+    The run's own value is compared first, and then gets its caveat. If it is met, the values of the
+    follow-up in `evidence` must meet the requirement too. `remarks` has a clause for each measure
+    that explains its value.
+    """
     requirement, value = requirement.evaluated(values.__getitem__)
     if values.get("energy_j") and (requirement.is_met_by(value) or not requirement.is_upper_limit):
         remark = ""  # The busiest joint explains only too much work.
@@ -201,7 +211,7 @@ def decide(
         remark = "".join(f"; {name} is {_short(values[name])}{remarks[name]}" for name in values)
     caveats = evidence.caveats
     result = judged(requirement, value, is_excerpt=not RANGE_CAVEATS.isdisjoint(caveats))
-    if requirement.is_met_by(1.0):  # Such as fell <= 1. The caveat concerns no other measure.
+    if requirement.is_met_by(1.0):  # E.g. fell <= 1, which a later fall cannot violate.
         caveats = with_later_fall(caveats, is_allowed=True)
     if not _limits_follow_up(requirement):
         caveats = [name for name in caveats if name not in OPEN_STRETCHES]
@@ -237,7 +247,11 @@ def open_limits(
 
 
 def _limits_follow_up(requirement: Requirement) -> bool:
-    """Return whether a requirement is an upper limit that holds for a run of any duration."""
+    """Return whether a requirement is an upper limit that holds for a run of any duration.
+
+    That is so for `overlap_ms <= 10`, and for any requirement `== 0`. A limit above 0 on a fraction
+    of the elections depends on their number, so it applies only to the run.
+    """
     entry, operator = measure_of(requirement.measure), requirement.operator
     if operator in ("==", "<=") and (requirement.limit == 0.0 or entry.awaits_leader):
         return True
@@ -391,11 +405,13 @@ def awaits_repair(run: RunMetrics, name: str) -> bool:
 
 
 def leader_wait_s(run: RunMetrics) -> float:
-    """Return the largest limit on a wait for a leader that the run has not shown or exceeded.
+    """Return how long the follow-up of a trial must wait for a leader; 0 if it need not.
 
     Under lasting loss, some runs end just after a failed election. The time to leader of their last
-    epochs is then infinite in a requirement, and would fail a trial by chance. A trial is therefore
-    followed up for the actual times, unless this is 0: no requirement then depends on them.
+    epochs is then infinite in a requirement, and would fail a trial by chance. Such a trial is
+    followed up for the largest limit that is still undecided. Under `leader_max_ms <= 500`, a trial
+    that has waited 100 ms when it ends gets 0.5 s. One that has waited 600 ms has violated the
+    limit already, and gets 0.
     """
     limits_ms = [0.0]
     for requirement in map(parse_requirement, run.trajectory.scenario.requirements):

@@ -1,6 +1,12 @@
-"""Boards that enter the safe state without an injected fault.
+"""Boards that enter the safe state although no injected fault explains it.
 
-This happens if a board's plausibility checks reject a working sensor.
+This happens if a board's plausibility checks reject a working sensor. A cut, an outage or a fault
+of the board's own sensors explains the safe state while it lasts, and during the board's recovery
+from it. A stay counts if it outlasts that by `SAFE_S`, or by `FINAL_SAFE_S` if the run ends in it.
+
+Example: with ticks of 1 ms and a lumped delay of 10 ms, the recovery takes 70 ms in lockstep. A
+sensor fault that ends at 2 s explains the safe state until 2.07 s. The board gets a warning if it
+stays safe until 2.57 s, or if the run ends at 2.22 s or later while it is still safe.
 """
 
 from collections.abc import Iterator, Sequence

@@ -28,7 +28,10 @@ def verdict_text(
 
 
 def with_scope(text: str, reasons: Sequence[Reason], *follow_ups: FollowUp | None) -> str:
-    """Add that a verdict lacks a whole follow-up, unless the run has ended so that it has none."""
+    """Append that a verdict covers only the run, or only a shortened follow-up.
+
+    A run with a fatal or unfinished ending cannot be followed up, so its text stays as it is.
+    """
     if any(each.category in (Category.FATAL, Category.UNFINISHED) for each in reasons):
         return text
     if not all(each and each.simulated_s for each in follow_ups):
