@@ -34,7 +34,7 @@ def test_every_output_has_the_value_over_all_epochs(faults):
 
     for name, value in expected.items():
         (result,) = run.requirement_results([f"{name} <= 1"])
-        assert (row[name], Measures(run)[name], result.value) == (value,) * 3, name
+        assert (row[name], Measures(lambda _: run)[name], result.value) == (value,) * 3, name
     stored = json.loads(json.dumps(consensus_keys(run), allow_nan=False))["latency_ms"] or {}
     assert {rank: stored.get(rank) or inf for rank in RANKS} == by_rank
     cells = {each.name: each.values[0].split()[0] for each in measure_rows([run])}
