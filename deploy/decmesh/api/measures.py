@@ -47,7 +47,9 @@ class Measures(Mapping[str, float | None]):
         return None if is_untimed else run.required_value(name)
 
     def __contains__(self, name: object) -> bool:
-        if isinstance(name, str) and (name in self._known or is_joint_measure(name)):
+        if not isinstance(name, str):
+            return False
+        if name in self._known or is_joint_measure(name):
             return self._obstacle(name) is None
         return name in recorded_measures(self._run.trajectory)
 
