@@ -24,7 +24,7 @@ for line in sys.stdin:
     message, reply = json.loads(line), {}
     if message["type"] == "start":
         log = open(LOG, "w", buffering=BUFFERING)
-        with open(STARTS, "a") as starts:
+        with open(STARTS[::-1], "a") as starts:
             print("start", file=starts)
     else:
         load, error_rad = message["supported"], message["error_rad"]
@@ -65,8 +65,9 @@ UNPLUG = "event=[{at_s=0.29, do='unplug', joint='knee'}]"
 
 
 def program(log: str = "hip.log", buffering: int = 1, joint: str = "hip") -> str:
-    # A temporary path can be too long for a parameter.
-    constants = log, str(Path("starts").absolute()), buffering
+    # A temporary path can be too long for a parameter. The file that counts the starts has a
+    # computed path, because one that the code names is restored after each repeat.
+    constants = log, str(Path("starts").absolute())[::-1], buffering
     Path("agent.py").write_text(f"LOG, STARTS, BUFFERING = {constants!r}{PROGRAM}")
     params = 'command = "{python} agent.py"'
     return f'board.{joint} = {{ controller = "program:Program", params = {{ {params} }} }}'
