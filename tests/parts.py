@@ -13,12 +13,14 @@ EVERY_COMMIT = [
     if line.startswith("tests/")
 ]
 IDLE = [
-    f"tests/system/test_{name}.py"
-    for name in (
-        "datagram_outages", "datagram_timeouts", "namespaces", "rejections", "rejoin",
-        "termination", "threats",
-    )
-]  # fmt: skip
+    "tests/system/hosts/test_datagram_outages.py",
+    "tests/system/hosts/test_datagram_timeouts.py",
+    "tests/system/hosts/test_namespaces.py",
+    "tests/system/hosts/test_rejoin.py",
+    "tests/system/launch/test_rejections.py",
+    "tests/system/launch/test_termination.py",
+    "tests/system/security/test_threats.py",
+]
 """These mostly wait for real timeouts. They run beside the others, and block no worker."""
 LONG_SUFFIX = "_accuracy.py"
 """The comparisons with long runs are left to the release, even in a folder of `EVERY_COMMIT`."""

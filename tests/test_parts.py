@@ -38,9 +38,9 @@ def test_the_script_runs_every_part():
     [
         ("tests/protocol/test_new.py::test_a", "plain"),
         ("tests/protocol_tools/test_new.py::test_a", "3"),
-        ("tests/system/test_bus.py::test_processes_twin_and_replay_agree[a]", "plain"),
-        ("tests/system/test_bus.py::test_processes_twin_and_replay_agree_too", "2"),
-        ("tests/system/test_rejoin.py::test_a", "idle"),
+        ("tests/system/features/test_bus.py::test_processes_twin_and_replay_agree[a]", "plain"),
+        ("tests/system/features/test_bus.py::test_processes_twin_and_replay_agree_too", "2"),
+        ("tests/system/hosts/test_rejoin.py::test_a", "idle"),
     ],
 )
 def test_a_part_follows_from_the_name_alone(name, part):

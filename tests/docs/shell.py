@@ -11,7 +11,7 @@ Differences from a reader's session:
 - `pip install` does nothing.
 - The consensus measurement in processes, whose output is not compared, runs 5 epochs.
 - The README's ten seconds of `hotplug` run in-process, which gives the same results.
-  `tests/system/test_screen.py` runs the start of that command in processes.
+  `tests/system/commands/test_screen.py` runs the start of that command in processes.
 - Robots use a private port range.
 
 `run_in_clone` starts a new interpreter for each command, and hides the robots of other tests.

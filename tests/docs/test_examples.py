@@ -53,8 +53,9 @@ def run_gate(folder: Path, **environment: str) -> subprocess.CompletedProcess[st
 
 def test_every_script_is_documented_and_every_file_is_installed() -> None:
     documented = {command.rpartition(".")[2] for command in OUTPUTS}
-    documented.add("hip_agent")  # Not a script; tests/system/test_example_agents.py runs it.
-    documented.add("raft")  # Nor is this; tests/system/test_raft_example.py runs it.
+    # Not a script; tests/system/programs/test_example_agents.py runs it.
+    documented.add("hip_agent")
+    documented.add("raft")  # Nor is this; tests/system/custom_code/test_raft_example.py runs it.
     assert documented == {path.stem for path in EXAMPLES.glob("*.py")}
     setuptools = tomllib.loads(text_of(ROOT / "pyproject.toml"))["tool"]["setuptools"]
     assert "deploy.examples" in setuptools["packages"]["find"]["include"]

@@ -20,7 +20,7 @@ GUIDE, CHAPTER = CHAPTERS / "view.md", CHAPTERS / "reference/python.md"
 NOTEBOOK = CHAPTERS / "push.ipynb"
 ENVIRONMENT = "gymnasium.Env"
 CONNECTION = "decmesh.connect"
-"""This example needs a running robot; `tests/system/test_traffic.py` runs it."""
+"""This example needs a running robot; `tests/system/zenoh_clients/test_traffic.py` runs it."""
 
 
 @pytest.fixture(autouse=True)

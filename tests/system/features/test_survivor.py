@@ -6,7 +6,7 @@ from decmesh.verdict.analysis import RunAnalysis
 from protocol.process.exit_codes import ExitCode
 from tests.decmesh import recordings
 from tests.decmesh.emulation import needs_mujoco
-from tests.system.test_free_foot import without_mujoco
+from tests.system.features.test_free_foot import without_mujoco
 
 pytestmark = [needs_mujoco, pytest.mark.slow]
 

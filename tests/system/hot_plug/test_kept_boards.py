@@ -8,8 +8,8 @@ from decmesh.launch.waiting import wait_until_running
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.decmesh.emulation import needs_linux
+from tests.system.launch.test_started_by_hand import by_hand  # noqa: F401 - a fixture
 from tests.system.rig import TIMEOUT_S, alive, children_of, eventually, output_of
-from tests.system.test_started_by_hand import by_hand  # noqa: F401 - a fixture
 
 SERVO = """
 class Servo:

@@ -5,8 +5,8 @@ import pytest
 from protocol.process.addresses import address_problem
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
+from tests.system.hosts.test_datagrams import SETTINGS
 from tests.system.rig import eventually, output_of
-from tests.system.test_datagrams import SETTINGS
 
 pytestmark = pytest.mark.skipif(address_problem("::1") is not None, reason="there is no IPv6 here")
 

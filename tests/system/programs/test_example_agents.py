@@ -22,9 +22,9 @@ from protocol.wire.wire_features import required_features
 from tests.commands import ANY_SOLE, decmesh
 from tests.docs.documents import ROOT
 from tests.system.external_boards import replayed, run
+from tests.system.launch.test_started_by_hand import by_hand  # noqa: F401 - a fixture
+from tests.system.programs.test_conform import conform, results, run_one_clause
 from tests.system.rig import TIMEOUT_S, eventually, output_of, status_of, twin_digest
-from tests.system.test_conform import conform, results, run_one_clause
-from tests.system.test_started_by_hand import by_hand  # noqa: F401 - a fixture
 
 SOURCE = ROOT / "deploy/boards/hip_board.py"
 PROGRAM = ["{python}", "-m", "deploy.boards.hip_board", "{board}"]

@@ -14,8 +14,8 @@ from tests.commands import decmesh
 from tests.system.c_board import security
 from tests.system.external_boards import replayed, run
 from tests.system.lan import IMMOVABLE, OFF_REFERENCE
+from tests.system.programs.test_conform import run_one_clause
 from tests.system.rig import CRAWL, TIMEOUT_S, eventually, full_speed, has_started, status_of
-from tests.system.test_conform import run_one_clause
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 

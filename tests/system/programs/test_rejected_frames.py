@@ -14,7 +14,7 @@ from tests.system.rig import eventually, output_of, status_of, twin_digest
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
-FAULTY_HIP = ["{python}", str(Path(__file__).with_name("faulty_hip.py")), "{board}"]
+FAULTY_HIP = ["{python}", str(Path(__file__).parents[1] / "faulty_hip.py"), "{board}"]
 TEXTS = {
     "bool": "the plant rejected the torque frame of hip (malformed): enabled = True; expected int",
     "size": "the plant rejected the torque frame of hip (size): size = ",

@@ -15,9 +15,9 @@ from protocol.wire import keys
 from protocol.wire.enrolment import EnrolmentRequest, encode_enrolment
 from protocol.wire.frames import VERSION
 from protocol.wire.wiring import rig_of
+from tests.system.custom_code.test_controllers import scenario_with_servo
 from tests.system.rig import TIMEOUT_S, Process, Rig, eventually, output_of
-from tests.system.test_abuse import attacker, wait_for_subscribers
-from tests.system.test_controllers import scenario_with_servo
+from tests.system.security.test_abuse import attacker, wait_for_subscribers
 
 GROWTH_MB_MAX = 60.0
 """Allows for the data that arrives between two queue checks. A whole flood is over 300 MB."""

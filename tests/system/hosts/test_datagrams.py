@@ -14,9 +14,9 @@ from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
 from protocol.wire.wiring import RUNTIME_THREADS
 from tests.commands import decmesh
+from tests.system.hosts.test_namespaces import rig, running, tick  # noqa: F401 - rig is a fixture
 from tests.system.lan import IMMOVABLE, REALTIME
 from tests.system.rig import TIMEOUT_S, eventually, has_started, output_of
-from tests.system.test_namespaces import rig, running, tick  # noqa: F401 - rig is a fixture
 
 SETTINGS = (*REALTIME, *IMMOVABLE, "rig.transport=datagram", "run.tick_ms=2")
 START_S_MAX = 3 * TIMEOUT_S

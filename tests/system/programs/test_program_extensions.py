@@ -14,7 +14,7 @@ from decmesh.recording.source import RecordSource
 from decmesh.verdict.rules import durations
 from protocol.process.stop_signals import StoppedError
 from tests.system.external_boards import BUILT_IN
-from tests.system.test_rejected_frames import FAULTY_HIP, TEXTS
+from tests.system.programs.test_rejected_frames import FAULTY_HIP, TEXTS
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 

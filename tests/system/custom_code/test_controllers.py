@@ -244,7 +244,7 @@ def test_controller_that_tampers_with_its_process_does_not_affect_the_run(
 ) -> None:
     """It changes directory, closes its output, and leaves a thread and a child process running."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[2]))
+    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[3]))
     file = scenario_with_servo(tmp_path, MISBEHAVES)
     result = decmesh(
         "run", file, *mode, *ONLY_TICKS, "--set", "run.duration_s=0.05", "--out", "run"

@@ -158,7 +158,7 @@ def check_recording(runs, *, realtime):
 def test_another_host_attaches_a_module_restarts_it_and_replaces_it(tmp_path, mode):
     deploy(tmp_path, mode)  # On the private network, commands would need a second fork server.
     case = attach_kill_and_replace.__name__
-    with isolated("tests.system.test_module_hosts", case, str(tmp_path), mode) as process:
+    with isolated("tests.system.hosts.test_module_hosts", case, str(tmp_path), mode) as process:
         try:
             output, _ = process.communicate(timeout=3 * TIMEOUT_S)
         finally:

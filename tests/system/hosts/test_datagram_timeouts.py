@@ -15,8 +15,8 @@ from protocol.robot.scenario import canonical
 from protocol.robot.settings import BoardAddress
 from protocol.wire.datagrams import HANDSHAKE_MS
 from tests.system.handshake_relay import relayed
+from tests.system.hosts.test_datagrams import SETTINGS, START_S_MAX
 from tests.system.rig import TIMEOUT_S, eventually, output_of
-from tests.system.test_datagrams import SETTINGS, START_S_MAX
 
 FRONT, HIDDEN = "127.0.0.1", "127.0.0.2"
 

@@ -12,8 +12,8 @@ from decmesh.acceptance import process_run
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.system.external_boards import BUILT_IN
+from tests.system.launch.test_plant_command import rig, start_plant  # noqa: F401 - a fixture
 from tests.system.rig import TIMEOUT_S, eventually, output_of
-from tests.system.test_plant_command import rig, start_plant  # noqa: F401 - a fixture
 
 pytestmark = pytest.mark.slow
 

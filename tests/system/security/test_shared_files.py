@@ -38,7 +38,7 @@ class Broken(Law):
     def torque_nm(self, seen):
         return float(Path(__file__).with_name("absent.txt").read_text())
 """,
-    "hip_board.py": (Path(__file__).parents[2] / "deploy/boards/hip_board.py").read_text(),
+    "hip_board.py": (Path(__file__).parents[3] / "deploy/boards/hip_board.py").read_text(),
     "gain.txt": "60",
     "servo.c": """
 #include "decmesh_servo.h"
@@ -94,7 +94,7 @@ def project(tmp_path, monkeypatch):
     monkeypatch.chdir(folder)
     monkeypatch.setenv("HOME", str(folder.parent))
     monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path / "runtime"))
-    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[2]), prepend=os.pathsep)
+    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[3]), prepend=os.pathsep)
     (tmp_path / "runtime").mkdir(mode=0o700)
     return folder
 

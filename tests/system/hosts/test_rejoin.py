@@ -18,7 +18,9 @@ pytestmark = pytest.mark.skipif(unavailable() is not None, reason=str(unavailabl
 
 
 def check(case, folder, *arguments):
-    with isolated("tests.system.test_rejoin", case.__name__, str(folder), *arguments) as process:
+    with isolated(
+        "tests.system.hosts.test_rejoin", case.__name__, str(folder), *arguments
+    ) as process:
         try:
             output, _ = process.communicate(timeout=3 * TIMEOUT_S)
         finally:
