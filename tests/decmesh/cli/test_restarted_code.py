@@ -21,6 +21,7 @@ from tests.module_agent.step.projects import needs_compiler
 
 PYTHON = """
 import os
+import subprocess
 from pathlib import Path
 
 from decmesh.scenarios.hysteresis import Hysteresis
@@ -36,6 +37,11 @@ class Law:
     def torque_nm(self, seen):
         load = seen.body.supported
         return -(load.mass_kg * 9.81 * load.x_m + 60 * seen.error_rad + 20 * seen.rate_rad_s)
+
+class WithProgram(Law):
+    def __init__(self, config):
+        super().__init__(config)
+        subprocess.check_output("echo today > log", shell=True)
 
 class Rule(Hysteresis):
     def __init__(self, config):
@@ -84,6 +90,7 @@ void decmesh_step(const decmesh_config *config, const decmesh_inputs *in, decmes
 """
 CODE = {
     "python": 'board.{hip}.controller = "law:Law"',
+    "program": 'board.{hip}.controller = "law:WithProgram"',
     "rule": 'election.protocol = "law:Rule"',
     "c": 'board.{hip}.controller = "law.c:law"',
     "learning": 'board.{hip}.controller = "learning.c:law"',
@@ -144,6 +151,7 @@ PLACES = {
     "tests of a rule": Place("new --tests robot.toml", code="rule"),
     "decmesh.run": Place(run_from_python, LATE_LOSS, has_run=True),
     "Scenario.check": Place(check_from_python, BIPED, "python"),
+    "Scenario.check of a program": Place(check_from_python, BIPED, "program"),
     "Scenario.check of a C law": Place(check_from_python, BIPED),
 }
 WITHOUT_START = {
@@ -193,7 +201,7 @@ def command(line):
 
 def cases():
     for name, place in (PLACES | WITHOUT_START).items():
-        marks = [] if place.code in {"python", "rule"} else [needs_compiler]
+        marks = [] if place.code in {"python", "program", "rule"} else [needs_compiler]
         if place.robot == BIPED:
             marks.append(pytest.mark.skipif(not find_spec("mujoco"), reason="needs MuJoCo"))
         yield pytest.param(place, name in PLACES, id=name, marks=marks)

@@ -124,8 +124,8 @@ def _call_in_folder[Result](
 ) -> tuple[Result | None, str | None]:
     if START_FOLDER.get() is not None:  # An outer call has chosen the folder.
         return call_in_scratch_folder(work, timeout_s)
-    is_in_script = timeout_s is None and not (IN_ENTRY_POINT.is_set() or is_worker())
-    if is_in_script or located is None or folder is Folder.REAL_WITHOUT_BACKUP:
+    must_stay = timeout_s is None and is_in_script()
+    if must_stay or located is None or folder is Folder.REAL_WITHOUT_BACKUP:
         with _REAL_FOLDER_LOCK, without_mirror():
             return call_in_scratch_folder(work, timeout_s)
     cause = NO_REPRODUCTION
@@ -150,6 +150,11 @@ def repeated[Result](work: Callable[[], Result], located: Scenario | None) -> Re
     is_protected = located is not None and needs_no_copy(located)
     folder = Folder.REAL_WITHOUT_BACKUP if is_protected else Folder.EITHER
     return call_again(work, located, folder=folder)[0]
+
+
+def is_in_script() -> bool:
+    """Return whether this process is that of a user's script, which enters no scratch copy."""
+    return not (IN_ENTRY_POINT.is_set() or is_worker())
 
 
 def needs_no_copy(located: Scenario) -> bool:
