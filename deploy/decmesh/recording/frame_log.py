@@ -2,6 +2,11 @@
 
 An MCAP file stores them. A spool has only their checksums, so it is replayed while it is read.
 Neither executes custom code. The fields of the named tuples are the keys of `log --frames --json`.
+
+- A duplicated frame has one line, for the copy that was consumed first.
+- The frames between two external programs have content only if it equals that of built-in boards.
+- All CAN frames that a step board sends in a tick share a line, with the status of the worst. Only
+  its neighbours are receivers, also with broadcast. In a wireless election, all within range are.
 """
 
 from collections.abc import Iterator
