@@ -18,6 +18,7 @@ OTHER_DOCUMENTS = [
     ROOT / "CONTRIBUTING.md",
     ROOT / "CHANGELOG.md",
     ROOT / "deploy/README.md",
+    ROOT / "tests/README.md",
     ROOT / "tests/bench/README.md",
     ROOT / "deploy/examples/README.md",
 ]
