@@ -70,7 +70,7 @@ class Report:
             status = "valid, with warnings" if self.warnings else "valid"
             status += ", stability unknown" * (overall(result).stable_with_elections is None)
         joints, digest = ", ".join(scenario.joints), scenario.digest.hex()[:12]
-        return f"{self.name}: {status}; boards {joints}; digest {digest}"
+        return f"{self.name}: {status}; boards {joints}; digest {digest} (scenario hash)"
 
     def recommendation(self) -> list[str]:
         """Return the recommended rounds, and then their cost."""

@@ -1,5 +1,7 @@
 """The result of a run in its short form, and the faults that no form may omit."""
 
+import re
+
 import pytest
 from rich.console import Console
 
@@ -80,11 +82,18 @@ def test_the_tour_shows_its_failed_elections_its_leaders_and_each_fault_once():
         "all agree 52 ms after the repair",
         WAITED,
         "1.85 to 2.15 s ankle-knee cut; all agree 52 ms after the repair",
-        WAITED,
         "2.65 to 3.15 s hip, the leader, unplugged; next leader in 52 ms",
         "all agree 52 ms after its return",
-        WAITED,
     ]
+
+
+def test_the_parts_of_a_recovery_are_printed_whenever_they_change():
+    cuts = (
+        f'at_s={at_s}, do="cut", link="knee-hip", duration_s=0.1'
+        for at_s in (0.15, 0.35, 0.57, 0.75)
+    )
+    waits_ms = re.findall(r"wait for an election (\d+)", " ".join(after_events(*cuts)))
+    assert waits_ms == ["50", "30", "50"]
 
 
 def test_a_lasting_cut_has_an_open_overlap_and_no_recovery():

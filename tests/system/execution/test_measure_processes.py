@@ -167,7 +167,7 @@ def test_ctrl_c_keeps_finished_epochs_and_leaves_no_process(tmp_path: Path) -> N
     out, err = launcher.communicate(timeout=TIMEOUT_S)
     assert launcher.returncode == ExitCode.STOPPED
     assert not any(map(alive, boards))
-    assert re.fullmatch(r"\d+ of 200000 epochs completed\nstopped\n", err)
+    assert re.fullmatch(r"\d+ of 200000 elections completed\nstopped\n", err)
     if out:  # There is no output if it was stopped before the first epoch.
         summary = json.loads(out)
         assert summary["complete"] is False

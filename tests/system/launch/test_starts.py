@@ -116,7 +116,7 @@ def test_a_stop_between_two_starts_leaves_no_process(make_rig, tmp_path, monkeyp
 def test_the_printed_speed_excludes_plugging_and_the_stored_one_includes_it(tmp_path):
     events = '[{at_s=0.005, do="unplug", joint="hip"}, {at_s=0.01, do="plug", joint="hip"}]'
     result = decmesh("run", "paper", SHORT, f"--set=event={events}", "--out", tmp_path / "out")
-    printed = re.search(r"([\d,]+) ticks/s excluding plugging", result.stdout)
+    printed = re.search(r"([\d,]+) ticks/s not counting board restarts", result.stdout)
     summary = json.loads((tmp_path / "out/summary.json").read_text())
     assert summary["ticks_per_s"] == pytest.approx(summary["ticks"] / summary["wall_s"])
     assert int(printed[1].replace(",", "")) >= round(summary["ticks_per_s"])

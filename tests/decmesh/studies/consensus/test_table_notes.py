@@ -47,8 +47,9 @@ def test_advised_options_stay_on_one_line_at_every_width(protocol):
         assert all(options in text for options in advised), width
 
 
-def test_a_calm_table_has_only_the_clock_and_the_precision():
-    clock, precision = legend_lines([row()], consensus_table([row()]))
+def test_a_calm_table_has_only_the_headings_the_clock_and_the_precision():
+    headings, clock, precision = legend_lines([row()], consensus_table([row()]))
+    assert headings.startswith("R: rounds per election. R for 0.1%: ")
     assert ("share a clock" in clock, "confidence" in precision) == (True, True)
 
 
@@ -70,6 +71,7 @@ def test_the_column_for_the_goal_stays_at_80_columns(bus, heading):
     table = consensus_table(results, 80)
     assert natural_width(table) <= 80 < natural_width(consensus_table(results, 200))
     assert [cell.startswith("≤ ") for cell in cells(table)[heading]] == [False, True] * 2
+    assert f"{heading}: " in " ".join(legend_lines(results, table, 999))
 
 
 @pytest.mark.slow
