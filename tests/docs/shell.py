@@ -64,7 +64,7 @@ unset XDG_RUNTIME_DIR
 export PYTEST_DISABLE_PLUGIN_AUTOLOAD=1  # The reader has installed none.
 export TMPDIR="$PWD"  # Robots that run on this machine meanwhile are not found.
 git() {
-  test "$1 $2 $3" = "clone … decmesh"
+  test "$1 $2 $3" = "clone URL decmesh"
   mkdir -p decmesh/.venv/bin
   for part in {copied}; do cp -rp "{root}/$part" decmesh; done
   sed "s/{default}/ = {base_port}/" "{root}/{tables}" > decmesh/{tables}
@@ -77,7 +77,7 @@ git() {
 }
 """
 INSTALLATION = Block(
-    "bash", "git clone … decmesh\nSHORTER=\nexport SHORTER\n. decmesh/.venv/bin/activate\n", None
+    "bash", "git clone URL decmesh\nSHORTER=\nexport SHORTER\n. decmesh/.venv/bin/activate\n", None
 )
 
 

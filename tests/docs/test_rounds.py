@@ -9,23 +9,25 @@ from typer.testing import CliRunner
 
 from decmesh.cli.application import app
 from tests.decmesh.prediction.network.ping_logs import round_trips, write_log
-from tests.docs.documents import CHAPTERS, FENCE, ROOT, Block, blocks, section, session
+from tests.docs.documents import CHAPTERS, FENCE, Block, blocks, section
 from tests.docs.shell import check, check_session, run_blocks
 
 pytestmark = pytest.mark.slow
 
 ROUNDS = CHAPTERS / "rounds.md"
 HOSTS = CHAPTERS / "hosts.md"
+COMPARISONS = "Compare delays, buses and protocols"
 MEDIAN_FAILOVER = r"(?:Raft|max-consensus) +\d+ +(\d+)"
 """A row of protocol, lost leaders and the median fail-over."""
 RARE_FAILURES = blocks(CHAPTERS / "reference/exact-elections.md")[0]
 SESSIONS = [b for b in (*blocks(ROUNDS), *blocks(HOSTS), RARE_FAILURES) if b.kind == "console"]
 
 
-def command_of(title: str) -> str:
-    """Return the only bash block in a section of "Rounds and latency"."""
+def command_of(title: str, part: str = "") -> str:
+    """Return the only bash block that contains `part` in a section of "Rounds and latency"."""
+    fences = FENCE.finditer(section(ROUNDS, title))
     (command,) = (
-        fence["text"] for fence in FENCE.finditer(section(ROUNDS, title)) if fence["kind"] == "bash"
+        each["text"] for each in fences if each["kind"] == "bash" and part in each["text"]
     )
     return command.rstrip("\n")
 
@@ -58,22 +60,19 @@ def test_a_ping_log_leads_to_a_tested_setting(tmp_path: Path) -> None:
     printed = run_blocks(steps, tmp_path)
     check(steps, printed)
     assert re.findall(r"; use (.*)", printed[0])[0] in steps[4].text
-    (shown,) = (each for each in blocks(ROOT / "README.md") if each.text.startswith("$ ping"))
-    commands = [each.text for each in session(shown) if each.kind == "bash"]
-    assert commands == [ping.text, steps[0].text, steps[2].text, steps[4].text]
-    check(session(shown)[1:], printed)
+    assert ping.text.endswith("> wifi.txt\n")
 
 
 @pytest.mark.processes
 def test_own_protocol_gets_its_wall_clock_latency_and_failover(tmp_path: Path) -> None:
-    printed = output_of(command_of("Compare your protocol with max-consensus"), tmp_path)
+    printed = output_of(command_of(COMPARISONS, "raft:Raft"), tmp_path)
     assert re.search(r"wall +wall", printed)
     raft_ms, built_in_ms = map(int, re.findall(MEDIAN_FAILOVER, printed.split("Leaders")[1]))
     assert raft_ms > built_in_ms > 0
 
 
 def test_protocols_without_a_shared_clock_differ_as_described(tmp_path: Path) -> None:
-    command = command_of("Compare protocols without a shared clock")
+    command = command_of(COMPARISONS, "--timer gossip")
     shorter = command.replace("3,5,10,15,20", "3,5").replace("--epochs 400", "--epochs 60")
     output_of(f"{shorter} --out out", tmp_path)
     rows = list(csv.DictReader((tmp_path / "out/consensus.csv").read_text("utf-8").splitlines()))

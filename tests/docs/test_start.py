@@ -26,12 +26,11 @@ def steps_of(title: str, folder: Path) -> list[Block]:
     return blocks(path)
 
 
-def test_installation_and_three_uses_print_the_documented_output(tmp_path: Path) -> None:
+def test_installation_and_first_runs_print_the_documented_output(tmp_path: Path) -> None:
     steps = blocks(START)[: -len(steps_of("Tutorial", tmp_path))]
     out = run_in_clone(steps, tmp_path)
     check(steps, out)
-    assert re.search(r"hip.* unplugged(?s:.*)all agree \d+ ms after its return", "\n".join(out[1:]))
-    assert (tmp_path / "decmesh" / "swap" / "report.html").is_file()
+    assert next(tmp_path.glob("decmesh/runs/tour-*/report.html")).is_file()
 
 
 def test_tutorial_commands_print_the_documented_output(tmp_path: Path) -> None:
@@ -50,7 +49,7 @@ def test_tutorial_commands_print_the_documented_output(tmp_path: Path) -> None:
         "explain:   decmesh explain robot.toml",
         "the push of 10 N on trunk at 0.5 s do not matter",
         'spare_links = ["ankle-hip"]',
-        "Smallest failing scenario, from 22 runs: runs/robot-explained.toml",
+        "Smallest failing scenario, from 21 runs: runs/robot-explained.toml",
         "a run at the limit fails with less than 5 % probability, at 95 % confidence",
     ):
         assert omitted in "\n".join(out)

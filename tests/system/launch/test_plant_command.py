@@ -13,7 +13,7 @@ from decmesh.launch import rigs
 from plant_server.spool.spool import read_spool
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
-from tests.docs.documents import ROOT
+from tests.docs.documents import CHAPTERS, text_of
 from tests.screen import Screen, decmesh_screen
 from tests.system.rig import (
     TIMEOUT_S,
@@ -50,9 +50,11 @@ def start_boards(rig: Rig) -> list[Process]:
 
 
 @pytest.mark.core
-def test_the_readme_recipe_measures_a_killed_and_restarted_board(rig: Rig, tmp_path: Path) -> None:
-    readme = (ROOT / "README.md").read_text(encoding="utf-8")
-    first, *others = re.findall(r"^decmesh ((?:plant|board) .*)", readme, re.MULTILINE)
+def test_the_documented_recipe_measures_a_killed_and_restarted_board(
+    rig: Rig, tmp_path: Path
+) -> None:
+    guide = text_of(CHAPTERS / "start.md")
+    first, *others = re.findall(r"^decmesh ((?:plant|board) .*)", guide, re.MULTILINE)
     with ExitStack() as stack:
 
         def terminal(command: str) -> Screen:
