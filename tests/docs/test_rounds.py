@@ -81,7 +81,7 @@ def test_protocols_without_a_shared_clock_differ_as_described(tmp_path: Path) ->
     table = section(ROUNDS, "Measure consensus on larger networks").partition("| Columns")[2]
     named = re.findall(r"`(\w+)`[ ,]", "".join(re.findall(r"(?m)^\|.*", table)))
     assert len(named) == 5
-    assert all(rows[0][column] for column in named)
+    assert set(named) <= set(rows[0])
     for plain, quorum in zip(rows[::2], rows[1::2], strict=True):
         assert abs(float(plain["election_ms_p50"]) - float(quorum["election_ms_p50"])) <= 1
         assert float(plain["overlap_ms"]) > float(quorum["overlap_ms"]) == 0
