@@ -21,7 +21,8 @@ from tests.decmesh.timer_runs import REBOOT_OPTIONS, rebooted
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
     path = tmp_path_factory.mktemp("timers") / "rebooted"
-    done = decmesh("run", "can-fd", "--twin", "--no-follow-up", "--out", path, *REBOOT_OPTIONS)
+    options = "--twin", "--no-follow-up", "--allow=sole-exceeded"  # The brakes tip the foot.
+    done = decmesh("run", "can-fd", *options, "--out", path, *REBOOT_OPTIONS)
     assert done.returncode == 25, done.stdout  # The outcome of the reboots is open.
     return path
 
