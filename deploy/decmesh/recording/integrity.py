@@ -19,6 +19,7 @@ import msgspec
 
 from decmesh.launch.twin import gc_disabled
 from decmesh.recording.chunk import RecordChunk
+from decmesh.recording.files import UnreadableError
 from decmesh.recording.logical_digest import LogicalDigest
 from decmesh.recording.mcap import channels, viewer_schema
 from decmesh.recording.mcap.reader import COUNTS, HASH
@@ -33,11 +34,23 @@ OPTIONAL = UNUSED | {channels.LINK.name}
 """Schemas that no verdict depends on."""
 
 
+class AlteredError(ValueError):
+    """A well-formed file lacks messages of its run, or has others."""
+
+
 def require_unaltered(source: RecordSource, skipped: frozenset[str]) -> None:
-    """Check all but the `skipped` schemas before a partial read. Raises `UnreadableError`."""
-    if _needs_check(source):
+    """Check all but the `skipped` schemas before a partial read. Raises `UnreadableError`.
+
+    Damage is left to that read, which may end before it.
+    """
+    if not _needs_check(source):
+        return
+    try:
         with source.validating(), gc_disabled():
             deque(_checked(source, source.chunks(skipped=skipped), skipped), maxlen=0)
+    except UnreadableError as error:
+        if isinstance(error.__cause__, AlteredError):
+            raise
 
 
 def unaltered(
@@ -67,7 +80,7 @@ def _checked(
         return
     if ticks < int(metadata["ticks"]):
         if source.whole:
-            raise ValueError(
+            raise AlteredError(
                 f"it has only {ticks} of its {metadata['ticks']} ticks; use the original, or let"
                 " decmesh recover save this part"
             )
@@ -76,8 +89,8 @@ def _checked(
     read = (topics.items() for schema, topics in recorded.items() if schema not in skipped)
     for topic, count in chain.from_iterable(read):
         if counts[topic] != count:
-            raise ValueError(
+            raise AlteredError(
                 f"it has {counts[topic]} instead of {count} messages on {topic}; use the original"
             )
     if digest.finish() != metadata[HASH]:
-        raise ValueError("its messages were reordered, removed or changed; use the original")
+        raise AlteredError("its messages were reordered, removed or changed; use the original")
