@@ -77,7 +77,8 @@ def test_every_event_can_be_formatted_and_summarised(tag: str, data: st.DataObje
     trajectory = replace(short(), events=[(7, event)])
     text = EventFormatter.from_scenario(scenario()).event(event)
     assert text
-    assert [entry.text for entry in event_entries(trajectory)] == [text]
+    listed = [] if tag == "link_request" else [text]  # Its commands are listed instead.
+    assert [entry.text for entry in event_entries(trajectory)] == listed
     timeline(trajectory)
     faults = RunAnalysis(trajectory).summary["faults"]
     assert bool(faults) == (tag == "fault")

@@ -8,9 +8,25 @@ so does a fault that never gets to act.
 """
 
 from collections.abc import Iterator, Mapping
+from typing import assert_never
 
 from decmesh.scenario.user_code.inventory import CustomCode
-from protocol.robot.events import PERFECT, Command, LinkChange, SensorFault
+from protocol.robot.body_changes import Load, Swap
+from protocol.robot.events import (
+    PERFECT,
+    Command,
+    LinkChange,
+    LinkRepair,
+    MotorFault,
+    Plug,
+    Push,
+    ReferenceChange,
+    SensorFault,
+    Tilt,
+    Translation,
+    Unplug,
+    Wrench,
+)
 from protocol.robot.hardware import ClockSpec
 from protocol.robot.link_stack import TraceStep
 from protocol.robot.modules import Attach, decode_module
@@ -53,7 +69,12 @@ def _is_random_command(command: Command) -> bool:
             return command.fault in RANDOM_SENSOR_FAULTS
         case Attach():
             return bool(noises(decode_module(command.module).sensors))
-    return False
+        case LinkRepair() | ReferenceChange() | MotorFault() | Unplug() | Plug():
+            return False
+        case Push() | Wrench() | Tilt() | Translation() | Load() | Swap():
+            return False
+        case _:
+            assert_never(command)
 
 
 def _is_random_link(changes: Mapping[str, float]) -> bool:

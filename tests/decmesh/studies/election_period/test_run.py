@@ -112,8 +112,8 @@ def test_a_fall_is_marked_and_its_numbers_are_not_shown(
     fell = [*rows[:-1], {**rows[-1], "ending": "fell"}]
     last = next(line for line in rendered(fell) if line and line[0] == "0.1")
     assert last == ["0.1", *["-"] * 10, "fell"]
-    standing, _ = files
-    fallen, _ = te_figure(fell, 0.1, tmp_path / "b")
+    standing, *_ = files
+    fallen, *_ = te_figure(fell, 0.1, tmp_path / "b")
     assert standing.read_bytes() != fallen.read_bytes()
 
 
