@@ -91,7 +91,7 @@ def test_a_time_limit_in_the_climbs_keeps_the_pass_of_every_file(on_sweep):
 
 
 def test_a_barely_false_claim_passes_its_required_runs_and_fails_in_the_climb(tmp_path):
-    changes, text = {"run.duration_s": 1, "run.seed": 317728}, "motor-stuck knee=56ms"
+    changes, text = {"run.duration_s": 1, "run.seed": 317728}, "motor-stuck knee=68ms"
     (claim,) = decmesh.stress("paper", set=changes, tolerate=text, out=tmp_path, workers=1).claims
     assert (claim.status, claim.closest) == ("fails", None)
     assert claim.runs_to_confirm < claim.runs <= claim.runs_to_confirm + CLIMB_RUNS

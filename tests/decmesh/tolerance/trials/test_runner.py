@@ -52,7 +52,7 @@ def run_fails(subject, plan, folder):
     [
         (*ROBUST, 'require=["agreed >= 0.9"]'),
         (*ROBUST, 'require=["isolated <= 0.03", "leader_p50_ms <= 5"]'),
-        ('event=[{at_s=0.5, do="heal"}]', 'require=["recovery_ms <= 150"]'),
+        ('event=[{at_s=0.5, do="heal"}]', 'require=["recovery_ms <= 60"]'),
         (),
     ],
 )

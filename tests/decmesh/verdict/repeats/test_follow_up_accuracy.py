@@ -59,7 +59,7 @@ def typical_body(folder):
     [
         pytest.param("paper", MIXED, 30, 20, id="paper"),
         pytest.param("paper", ("drift",), 12, 20, id="drift"),
-        pytest.param("typical", (*MIXED, "drift"), 20, 20, id="typical-parts"),
+        pytest.param("typical", (*MIXED, "drift"), 30, 20, id="typical-parts"),
         pytest.param("biped", (*MIXED, *["dead-motor"] * len(MIXED)), 6, 30, id="two-legs"),
     ],
 )
