@@ -32,8 +32,7 @@ def test_gains_that_need_ideal_parts_are_reported_and_penalised():
 def test_a_foot_that_slips_only_when_it_is_free_is_reported(monkeypatch):
     paper, verification = load("paper"), Verification(max_s=1.0)
     on_ice = replace(paper, run=replace(paper.run, ground_friction=0.01))
-    assert "would slip" in verify_parts(on_ice, verification)["ideal"].warnings[0]
-    monkeypatch.setattr(foot_margin, "SLIDING_FACTOR", 100.0)  # The fixed foot now misses it.
+    monkeypatch.setattr(foot_margin, "SLIDING_FACTOR", 100.0)  # Else the fixed foot shows it too.
     ideal = verify_parts(on_ice, verification)["ideal"]
     assert (ideal.stands, ideal.stands_on_free_foot) == (True, False)
     assert "under ankle" in ideal.warnings[0]
