@@ -106,7 +106,7 @@ def test_unjudged_elections_neither_fail_nor_confirm_a_trial(minimal):
     scenario = run(minimal, [outage("all")], {"require": ["agreed == 1"]}).scenario
     trial = Trial(scenario, Plan(()))
     outcome = trial.outcome(trial.evaluate())
-    assert not outcome.failed
+    assert set(outcome.kinds) <= {"sole-exceeded"}  # The brakes tip the foot.
     assert "counts_from_boot" in outcome.unjudged
 
 

@@ -104,7 +104,8 @@ def test_study(start: Start) -> None:
     rules = [number for number, line in enumerate(screen.lines) if line.startswith("──")]
     assert rules
     for rule in rules:  # Each block of columns identifies all of its rows.
-        rows = [line.split()[:2] for line in screen.lines[rule + 1 : rule + 5]]
+        lines = (line.split() for line in screen.lines[rule + 1 :])
+        rows = [words[:2] for words in lines if len(words) > 2][:4]  # Reasons have their own lines.
         assert rows == [["0", "1"], ["0", "2"], ["0.5", "1"], ["0.5", "2"]]
     assert "runs.csv" in screen.text
 
