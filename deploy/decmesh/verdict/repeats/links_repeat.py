@@ -91,7 +91,9 @@ def links_reasons(metrics: RunMetrics, failures: tuple[RunWarning, ...] | None) 
     """Judge a run that needs the repeat by its `failures`, which are None if it got none."""
     if failures is not None:
         return [Reason.of(each)._replace(category=Category.FAULTY_ELECTIONS) for each in failures]
-    doubted = (leg for _, leg in named_legs(metrics) if _mostly_fails(leg))
+    # Without a repeat, doubt needs the confidence of `poor_links`: 4 of 5 failures can be chance.
+    legs = (leg for _, leg in named_legs(metrics))
+    doubted = (leg for leg in legs if is_most(leg.failed_elections, leg.election_count))
     return [] if all(map(_shows_sound_links, doubted)) else [UNDECIDED]
 
 

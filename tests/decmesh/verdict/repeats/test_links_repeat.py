@@ -10,6 +10,7 @@ import decmesh
 from decmesh.scenario.load import load
 from decmesh.verdict.analysis import RunAnalysis
 from decmesh.verdict.repeats import repeater
+from decmesh.verdict.repeats.links_repeat import UNDECIDED
 from decmesh.verdict.rules.verdict_text import verdict_text
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh as command
@@ -138,6 +139,14 @@ def test_a_dead_link_does_not_excuse_poor_links(settings):
 def test_a_short_run_does_not_excuse_a_custom_election_on_poor_links(follow_up, status):
     settings = CALM | {"run.duration_s": 3, "link.loss": 0.95}
     assert decmesh.run("hysteresis", set=settings, follow_up=follow_up).status == status
+
+
+def test_a_few_failed_elections_leave_a_run_without_a_repeat_decided():
+    events = [{"at_s": 0.1, "do": "cut", "link": "ankle-knee", "duration_s": 0.25}]
+    settings = CALM | {"run.duration_s": 0.5, "link.loss": 0.01, "event": events}
+    result = decmesh.run("computed-torque", set=settings, follow_up=False)
+    assert result.measures["failed_elections"] == 3
+    assert UNDECIDED not in result._analysis.judgement.reasons
 
 
 def line(analysis):
