@@ -33,3 +33,11 @@ def test_a_flat_free_foot_needs_the_sole_of_a_fixed_one():
 def test_a_moving_foot_gives_a_verdict(settings, expected):
     run = recordings.run("paper", SHORT, FREE, "board.*.initial_deg=0", *settings)
     assert {verdict["kind"] for verdict in RunAnalysis(run).summary["verdicts"]} >= expected
+
+
+@pytest.mark.slow
+def test_a_free_foot_that_only_rocks_on_its_edge_passes():
+    push = "event=[{at_s=3, do='push', segment='trunk', force_n=-60}]"
+    run = RunAnalysis(recordings.run("paper", "run.duration_s=5", FREE, push))
+    assert not run.verdicts
+    assert run.measure("sole_margin_cm") == 0.0
