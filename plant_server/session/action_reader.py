@@ -45,9 +45,8 @@ class ActionReader:
     def __init__(self, scenario: Scenario) -> None:
         schedule = scenario.rig.link_schedule or LinkSchedule()
         # To verify the thousands of steps of a trace would take as long as to follow them.
-        has_trace = any(isinstance(action, TraceStep) for action in schedule.initial)
         initial, events = (
-            (schedule.initial, schedule.events) if has_trace else link_actions(scenario)
+            (schedule.initial, schedule.events) if schedule.has_trace else link_actions(scenario)
         )
         self.initial: tuple[LinkChange, ...] = initial
         self.action: LinkCommand | None = None

@@ -10,8 +10,10 @@ import decmesh
 from decmesh.launch.native.choice import LOOP_AVAILABLE, LOOP_VARIABLE
 from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin
+from decmesh.metrics.injected.history import fault_history
 from decmesh.recording.continuation import continuation
 from decmesh.recording.trajectory import simulated
+from decmesh.scenario.lengthening import lengthened
 from decmesh.scenario.load import load
 from module_agent.assembly import build_board
 from plant_server.native.block import Detail
@@ -122,7 +124,7 @@ def test_trajectory_equals_that_of_the_python_loop(
 @pytest.mark.parametrize("is_repeat", [False, True])
 def test_steps_need_no_python_ticks(is_repeat: bool, bus: str, tmp_path: Path) -> None:
     scenario = traced(tmp_path, 0, faults=0, tables=BUSES[bus])
-    if is_repeat:  # A follow-up has the steps as plain commands.
+    if is_repeat:
         scenario = continuation(simulated(scenario), {}, scenario.run.ticks)
     twin = Twin(scenario, build_board)
     loop, python_ticks = NativeLoop(twin), []
@@ -131,6 +133,27 @@ def test_steps_need_no_python_ticks(is_repeat: bool, bus: str, tmp_path: Path) -
             python_ticks.append(twin.tick().tick)
     assert len(scenario.events) > 20
     assert len(python_ticks) == 1  # It admits the boards.
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_a_continuation_has_the_link_faults_of_a_longer_run(seed: int, tmp_path: Path) -> None:
+    scenario = traced(tmp_path, seed, faults=seed % 4)
+    longer = simulated(lengthened(scenario, 400))
+    repeat = simulated(continuation(simulated(scenario), {}, 400))
+    assert repeat.events == longer.events
+    assert fault_history(repeat).link_intervals == fault_history(longer).link_intervals
+
+
+def test_a_continuation_has_the_link_faults_of_a_script(tmp_path: Path) -> None:
+    traced(tmp_path, 0, faults=0)
+    robot = decmesh.Robot(tmp_path / "robot.toml")
+    robot.step(50)
+    robot.do("faults", link="knee-hip", loss=0.25, duration_s=0.1)
+    robot.step(250)
+    run = robot.result().ticks
+    repeat = simulated(continuation(run, {}, 400))
+    assert any(fault_history(run).link_intervals.values())
+    assert fault_history(repeat).link_intervals == fault_history(run).link_intervals
 
 
 def test_a_robot_needs_no_python_ticks_for_steps(
