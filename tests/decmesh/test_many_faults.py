@@ -28,7 +28,8 @@ FAULTS = {
 
 
 def result(recording):
-    Console(file=io.StringIO()).print(overview(RunAnalysis(recording).summary, recording, "Result"))
+    analysis = RunAnalysis(recording)
+    Console(file=io.StringIO()).print(overview(analysis.summary, analysis, "Result"))
 
 
 def report(recording):

@@ -18,6 +18,7 @@ import pytest
 from rich.console import Console
 
 import decmesh
+from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.text.overview import overview
 from plant_server.session.control import Control
@@ -228,7 +229,7 @@ def named_intervals(text, scenario):
 
 def printed(result):
     console = Console(file=StringIO(), width=400)
-    console.print(overview(result.summary, result.ticks, verbose=True))
+    console.print(overview(result.summary, RunMetrics(result.ticks), verbose=True))
     return console.file.getvalue()
 
 

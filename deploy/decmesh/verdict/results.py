@@ -15,13 +15,11 @@ from decmesh.isolation.machine import usable_cores
 from decmesh.launch.processes import SPOOL
 from decmesh.launch.run import SUMMARY
 from decmesh.metrics.network.leaderless import Leaderless
+from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.arrays import Recording
 from decmesh.recording.files import MCAP, UnreadableError
-from decmesh.recording.mcap.messages import Series
-from decmesh.recording.replay.regenerated import regenerated_messages
 from decmesh.recording.source import RecordSource
 from decmesh.recording.trajectory import Trajectory
-from decmesh.recording.writing import write_recording
 from decmesh.scenario.user_code.inventory import CustomCode
 from decmesh.verdict.analysis import RunAnalysis
 from decmesh.verdict.records.follow_up import FACT, FollowUp, stored_judging
@@ -31,6 +29,9 @@ from decmesh.verdict.rules.leaderless_text import final_stretches, leaderless_no
 from decmesh.verdict.summary import Summary, write_summary
 from plant_server.spool.spool import append_facts
 from protocol.robot.scenario import Scenario
+lazy from decmesh.recording.mcap.messages import Series
+lazy from decmesh.recording.replay.regenerated import regenerated_messages
+lazy from decmesh.recording.writing import write_recording
 
 FORKED_TICKS_MIN = 1000
 
@@ -41,6 +42,8 @@ class FinishedRun(NamedTuple):
     source: RecordSource
     recording: Recording
     summary: Summary
+    metrics: RunMetrics
+    """Those of the summary, so that the printed result computes none of them again."""
     leaderless: tuple[Leaderless, ...] = ()
     """The stretches without a single leader that its verdict names."""
 
@@ -105,7 +108,7 @@ def summarise_run(
         repeater=Repeater(launched=launched),
     )
     leaderless = final_stretches(analysis, analysis.follow_up, analysis.allow)
-    return FinishedRun(source, analysis.judged_recording, analysis.summary, leaderless)
+    return FinishedRun(source, analysis.judged_recording, analysis.summary, analysis, leaderless)
 
 
 def write(

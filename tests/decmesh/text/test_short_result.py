@@ -5,6 +5,7 @@ import re
 import pytest
 from rich.console import Console
 
+from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.report.opening import opening
 from decmesh.report.runs import analyse_recording
 from decmesh.text.fault_rows import SHOWN_MAX
@@ -19,7 +20,7 @@ def lines(name, *settings, width=200, verbose=False):
     run = recordings.run(name, *settings)
     console = Console(width=width, color_system=None)
     with console.capture() as captured:
-        console.print(overview(RunAnalysis(run).summary, run, verbose=verbose))
+        console.print(overview(RunAnalysis(run).summary, RunMetrics(run), verbose=verbose))
     found = (" ".join(line.split()) for line in captured.get().splitlines())
     return [line for line in found if not line.startswith("Speed")]
 

@@ -14,6 +14,7 @@ from decmesh.metrics.injected.event_timeline import SpanKind, timeline
 from decmesh.metrics.injected.fault_log import faults_in_range, listed_faults
 from decmesh.metrics.injected.history import fault_history
 from decmesh.metrics.injected.intervals import NEVER
+from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.text.fault_rows import fault_entries
@@ -138,7 +139,7 @@ def test_the_calls_per_fault_do_not_grow_with_the_hot_plugs(boot_ms):
         changes = settings(outages, boot_ms, 100 * count + 300, "knee")
         recorded = simulated(load("paper", [*changes]))
         with cProfile.Profile() as profile:
-            Console(quiet=True).print(overview(RunAnalysis(recorded).summary, recorded))
+            Console(quiet=True).print(overview(RunAnalysis(recorded).summary, RunMetrics(recorded)))
             assert len({fault.describe(recorded) for fault in listed_faults(recorded)}) == count
         return pstats.Stats(profile).total_calls
 

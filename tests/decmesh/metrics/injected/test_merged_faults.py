@@ -11,6 +11,7 @@ from rich.console import Console
 from decmesh.metrics.injected.event_timeline import timeline
 from decmesh.metrics.injected.fault_log import FaultLog, faults_in_range
 from decmesh.metrics.injected.merged_faults import merged_faults
+from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.report.opening import opening
 from decmesh.report.runs import analyse_recording
 from decmesh.text.overview import overview
@@ -31,7 +32,7 @@ def cable(lower):
 def test_the_result_names_a_partly_healed_loss_once():
     lossy, console = run(*CHAIN, f"event=[{LOSS}]"), Console(width=300, color_system=None)
     with console.capture() as captured:
-        console.print(overview(RunAnalysis(lossy).summary, lossy))
+        console.print(overview(RunAnalysis(lossy).summary, RunMetrics(lossy)))
     text = captured.get()
     assert re.findall(r"from 0.1 s  +(.*\S)", text) == [
         "all links: loss 90 %, on j3-j4 until 0.3 s"
