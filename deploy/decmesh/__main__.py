@@ -10,8 +10,8 @@ from decmesh.user_files.stale_junit import remove_stale_junit
 
 YOUNG_OBJECTS_MAX = 50_000
 """Allocations between two garbage collections. Libraries and recordings are long-lived objects."""
-IMPORTED_OBJECTS_MAX = 200_000
-"""Allocations before the first collection. The imports of most commands need fewer."""
+IMPORTED_OBJECTS_MAX = 500_000
+"""Allocations before the first collection. The imports and the scenario mostly need fewer."""
 
 
 def main() -> NoReturn:

@@ -47,6 +47,8 @@ def execution_order(
     With a `scenario`, a plugged board starts up, and the end of that takes a tick too. Its built-in
     boards are `present` by default. The commands with the numbers `for_leader` affect no board.
     """
+    if queue.next_tick is None:  # With a trace, `plant_config` is slow.
+        return
     start_up = StartUp(plant_config(scenario), queue) if scenario else None
     boards = set(scenario.built_in if scenario and present is None else present or ())
     tick = -1
