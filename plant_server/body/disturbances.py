@@ -87,6 +87,8 @@ class ExternalLoads:
 
     def torques_nm(self, chain: Linkage, angles_rad: Sequence[float]) -> list[float]:
         """Return the equivalent joint torques, shape (n,). The ankle's angle is in space."""
+        if not self.acting:
+            return [0.0] * chain.size
         torques_nm = chain.push_torques_nm(angles_rad, self.forces_n)
         for contact in self.contacts:
             contact_nm = contact.torques_nm(chain, angles_rad)

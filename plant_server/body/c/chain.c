@@ -7,6 +7,15 @@ typedef double vector_t[CHAIN_SEGMENTS_MAX];
 
 static const vector_t ZEROS;
 
+/* Call `function(chain, size, ...)` with a constant size, so that the compiler can unroll its loops
+ * in a `flatten` caller. A robot with three joints and a socket has four segments. */
+#define WITH_CONSTANT_SIZE(function, chain, size, ...)                                             \
+  ((size) == 3   ? function(chain, 3, __VA_ARGS__)                                                 \
+   : (size) == 4 ? function(chain, 4, __VA_ARGS__)                                                 \
+   : (size) == 5 ? function(chain, 5, __VA_ARGS__)                                                 \
+   : (size) == 6 ? function(chain, 6, __VA_ARGS__)                                                 \
+                 : function(chain, size, __VA_ARGS__))
+
 static void differences(int n, double *values) {
   for (int i = n - 1; i > 0; i--)
     values[i] -= values[i - 1];
@@ -41,10 +50,15 @@ static void solve(linkage_t *chain, int n, vector_t *lower, double *right) {
 }
 
 /* Solve with one unknown per rigid cluster; overwrite `right`. */
-static void solve_held(linkage_t *chain, vector_t *lower, double *right, const bool *braked) {
-  vector_t matrix[CHAIN_SEGMENTS_MAX] = {{0.0}}, forces = {0.0};
+static void solve_held(linkage_t *chain, int n, vector_t *lower, double *right,
+                       const bool *braked) {
+  vector_t matrix[CHAIN_SEGMENTS_MAX], forces = {0.0};
   int cluster[CHAIN_SEGMENTS_MAX], last = GROUND;
-  for (int i = 0; i < chain->size; i++) {
+  for (int i = 0; i < n; i++) {
+    for (int j = 0; j <= i; j++)
+      matrix[i][j] = 0.0;
+  }
+  for (int i = 0; i < n; i++) {
     cluster[i] = last += !braked[i];
     if (last == GROUND)
       continue;
@@ -54,8 +68,8 @@ static void solve_held(linkage_t *chain, vector_t *lower, double *right, const b
         matrix[last][cluster[j]] += cluster[j] == last && j < i ? 2.0 * lower[i][j] : lower[i][j];
     }
   }
-  solve(chain, last + 1, matrix, forces);
-  for (int i = 0; i < chain->size; i++)
+  WITH_CONSTANT_SIZE(solve, chain, last + 1, matrix, forces);
+  for (int i = 0; i < n; i++)
     right[i] = cluster[i] == GROUND ? 0.0 : forces[cluster[i]];
 }
 
@@ -114,20 +128,16 @@ static void sized_accelerations(linkage_t *chain, int n, const double *q, const 
   vector_t matrix[CHAIN_SEGMENTS_MAX];
   equations(chain, n, q, v, torques, matrix, a);
   if (braked)
-    solve_held(chain, matrix, a, braked);
+    solve_held(chain, n, matrix, a, braked);
   else
     solve(chain, n, matrix, a);
   differences(n, a);
 }
 
-/* A constant size lets the compiler unroll the loops for the most common body. */
 __attribute__((flatten)) static void accelerations(linkage_t *chain, const double *q,
                                                    const double *v, const double *torques,
                                                    const bool *braked, double *a) {
-  if (chain->size == 3 && !braked)
-    sized_accelerations(chain, 3, q, v, torques, NULL, a);
-  else
-    sized_accelerations(chain, chain->size, q, v, torques, braked, a);
+  WITH_CONSTANT_SIZE(sized_accelerations, chain, chain->size, q, v, torques, braked, a);
 }
 
 static void braked_rates(linkage_t *chain, const double *q, const double *v, const bool *braked,
@@ -135,7 +145,7 @@ static void braked_rates(linkage_t *chain, const double *q, const double *v, con
   vector_t matrix[CHAIN_SEGMENTS_MAX], forces;
   equations(chain, chain->size, q, ZEROS, ZEROS, matrix, forces);
   product(chain, matrix, v, after);
-  solve_held(chain, matrix, after, braked);
+  solve_held(chain, chain->size, matrix, after, braked);
   differences(chain->size, after);
 }
 

@@ -61,6 +61,11 @@ static void add_contact(const contact_t *c, const linkage_t *chain, double *torq
 }
 
 void loads_torques(const loads_t *loads, linkage_t *chain, const double *q, double *torques) {
+  if (!loads->acting) {
+    for (int i = 0; i < chain->size; i++)
+      torques[i] = 0.0;
+    return;
+  }
   linkage_push_torques(chain, q, loads->forces_n, torques);
   for (int i = 0; i < loads->contact_count; i++)
     add_contact(&loads->contacts[i], chain, torques);
