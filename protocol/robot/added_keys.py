@@ -12,7 +12,7 @@ turning it on for a struct would drop defaults that existing digests include.
 """
 
 from functools import cache
-from typing import Annotated, Any, get_args, get_origin
+from typing import Annotated, Any, Union, get_args, get_origin
 
 import msgspec
 from msgspec import NODEFAULT, Struct
@@ -76,12 +76,14 @@ def _layout(kind: type[Struct]) -> list[tuple[int, str, str, Any]]:
 
 
 def _is_plain(kind: Any) -> bool:
-    """Return whether a type consists of scalars only, as the links of each step of a trace do."""
+    """Return whether no value of a type can contain an `ADDED` field, as in a trace's steps."""
     origin, parts = get_origin(kind), get_args(kind)
     if origin is Annotated:
         return _is_plain(parts[0])
-    if origin in (tuple, list, dict) and parts:
+    if origin in (tuple, list, dict, Union) and parts:
         return all(part is ... or _is_plain(part) for part in parts)
+    if isinstance(kind, type) and issubclass(kind, Struct):
+        return not _layout(kind)
     return any(kind is scalar for scalar in _SCALARS)
 
 
