@@ -96,13 +96,14 @@ class RunAnalysis(RunMetrics):
         facts: dict[str, Any] | None = None,
         is_one_of_many: bool = False,
         repeater: Repeater = AT_ONCE,
+        names_causes: bool = True,
     ) -> None:
         """Analyse a run. `strict`, `allow` and `facts` default to those of a recording.
 
         A run that `is_one_of_many`, as in a claim, gets no `election_repeat` or `links_repeat`.
         The `repeater` makes the further simulations that the policy `follow_up` allows.
         """
-        super().__init__(run)
+        super().__init__(run, names_causes=names_causes)
         self._facts = facts or (self.recording.facts if self.recording else {})
         self._stored = stored_judging(self._facts, lost_events(self))
         self.strict = self._stored.strict if strict is None else strict

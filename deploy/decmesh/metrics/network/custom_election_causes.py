@@ -64,7 +64,8 @@ def custom_election_failures(
         failed.attribute_rows(fault, rows)
     failed.unexplained &= recovery.unexcused[failed.rows]  # An open series has its own line.
     return ElectionFailures(
-        *failed.diagnosis(fix, [each.fault for each in suspects.breakdowns]),
+        failed.cause_texts(fix, [each.fault for each in suspects.breakdowns]),
+        failed.advice(fix),
         is_unprovoked=recovery.problem is not None,
         is_due_to_misses=is_due_to_misses,
         problem=recovery.problem,

@@ -67,11 +67,16 @@ def election_failures(
     forecast: BusForecast | None = None,
     paused: Flags | None = None,
     boards: Sequence[int] | None = None,
+    *,
+    names_causes: bool = True,
 ) -> ElectionFailures:
     """Name the faults that made elections fail, and the settings that `check` would change.
 
     For one of two legs, `forecast` is its `leg_forecast`, `paused` its `paused_winners`, and
     `boards` the indices of its boards in the robot.
+
+    Without `names_causes`, a built-in protocol gets no `causes` and nothing is `explained`. That
+    saves following the votes of each failed election, and changes no other field.
     """
     suspects, boards = Suspects.of(run, bus, times), boards or range(len(run.joints))
     if run.scenario.has_custom_election:
@@ -79,7 +84,7 @@ def election_failures(
         fix = election_remedy(_with_recorded_links(run), forecast, after_fault=has_detours)
         judge = partial(custom_election_failures, fix=fix)
     else:
-        judge = partial(_built_in_failures, forecast=forecast)
+        judge = partial(_built_in_failures, forecast=forecast, names_causes=names_causes)
     judge = partial(judge, suspects=suspects, times=times, paused=paused, boards=boards)
     failures = judge(run, epochs)
     if links_fail_most(run, epochs, suspects, times, paused):
@@ -121,9 +126,10 @@ def _built_in_failures(
     forecast: BusForecast | None,
     paused: Flags | None,
     boards: Sequence[int],
+    names_causes: bool,
 ) -> ElectionFailures:
     needed = NeededVotes(run, epochs, boards)
-    scenario, failed = run.scenario, FailedElections(run, epochs, needed)
+    scenario, failed = run.scenario, FailedElections(run, epochs, needed if names_causes else None)
     likely = _likely_reach(run, epochs, suspects, boards)
     # A lone fault has no rival to be ranked against.
     votes = needed if sum(map(len, suspects)) > 1 else None
@@ -162,15 +168,13 @@ def _built_in_failures(
         fix = ""  # More rounds do not replace a board.
     if scenario.spare_links and (suspects.dead_links or suspects.absences):
         fix = election_remedy(_with_recorded_links(run), forecast, after_fault=True)
-    causes, advice = failed.diagnosis(fix, [suspect.fault for suspect in suspects.breakdowns])
-    return ElectionFailures(
-        causes,
-        advice,
-        is_unprovoked,
-        is_due_to_misses,
-        is_predicted=is_predicted,
-        explained=failed.by_fault(),
+    failures = ElectionFailures(
+        (), failed.advice(fix), is_unprovoked, is_due_to_misses, is_predicted=is_predicted
     )
+    if not names_causes:
+        return failures
+    causes = failed.cause_texts(fix, [suspect.fault for suspect in suspects.breakdowns])
+    return failures._replace(causes=causes, explained=failed.by_fault())
 
 
 def _likely_reach(

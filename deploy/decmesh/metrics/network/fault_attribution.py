@@ -224,18 +224,23 @@ class FailedElections:
         mean = elections * (1.0 - (1.0 - suspect.loss) ** frames)
         return 1.0 + mean + DEVIATIONS_MAX * sqrt(mean)
 
-    def diagnosis(self, fix: str, breakdowns: list[Fault]) -> tuple[tuple[str, ...], str]:
-        """Return the causes and the advice. Without a `fix`, suspects stand in for a cause."""
-        unanimous = f"all boards named the one enabled board, but {ESTIMATE_ADVICE}"
+    def cause_texts(self, fix: str, breakdowns: list[Fault]) -> tuple[str, ...]:
+        """Describe the causes. Without a `fix`, suspects stand in for an unknown one."""
         if self._unanimous.all():
-            return (), unanimous
-        causes, advice = self._counted_causes(), [fix] if fix else []
+            return ()
+        causes = self._counted_causes()
         if not fix and (rest := int(((self.unexplained | self._unnamed) & ~self._unanimous).sum())):
             count = rest if rest < len(self.rows) else None
             causes.append(_unexplained_text(self._run, count, breakdowns))
-        if count := int(self._unanimous.sum()):
-            advice.append(f"in {count:,}, {unanimous}")
-        return tuple(causes), "; ".join(advice)
+        return tuple(causes)
+
+    def advice(self, fix: str) -> str:
+        """Combine a `fix` for the settings with the advice on unanimous elections."""
+        unanimous = f"all boards named the one enabled board, but {ESTIMATE_ADVICE}"
+        if self._unanimous.all():
+            return unanimous
+        count = int(self._unanimous.sum())
+        return "; ".join(filter(None, [fix, f"in {count:,}, {unanimous}" if count else ""]))
 
     def by_fault(self) -> list[ExplainedElections]:
         """List the elections of each displayed fault, once even if several links explain one."""

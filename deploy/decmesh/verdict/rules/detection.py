@@ -27,7 +27,6 @@ from decmesh.metrics.posture.foot_margin import (
     least_margin,
     peak_friction,
     sole_of,
-    tilted_tick,
 )
 from decmesh.metrics.posture.growing_sway import growing_sway
 from decmesh.metrics.posture.holders import dead_ankle_link, strayed_holders, undriven_holders
@@ -37,7 +36,6 @@ from decmesh.metrics.posture.lost_posture import lost_postures
 from decmesh.metrics.posture.sideways_sway import growing_sideways_sway
 from decmesh.metrics.posture.stance import topple
 from decmesh.metrics.posture.starved_joints import starvation_line, starved_joints
-from decmesh.metrics.posture.toppling import toppling_capture_m
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.epochs import WITHOUT_AGREEMENT, Epochs
 from decmesh.recording.realtime_times import SilentLink
@@ -335,10 +333,10 @@ def _chatter(metrics: RunMetrics) -> Iterator[RunWarning]:
 def _sole(metrics: RunMetrics) -> Iterator[RunWarning]:
     if metrics.feet:
         return
-    run, kind = metrics.trajectory, WarningKind.SOLE_EXCEEDED.value
+    kind = WarningKind.SOLE_EXCEEDED.value
     if findings := list(_sole_findings(metrics)):
         yield RunWarning(kind, findings[0], causes=tuple(findings[1:]))
-    elif point_m := toppling_capture_m(run, metrics.samples, sole_of(run), metrics.contact.cop_m):
+    elif point_m := metrics.toppling_capture_m:
         finding = (
             "the body was toppling when the run ended: stopping it needed a sole of"
             f" {100 * abs(point_m):,.1f} cm {'ahead of' if point_m > 0.0 else 'behind'} the ankle"
@@ -359,7 +357,7 @@ def _sole_findings(metrics: RunMetrics) -> Iterator[str]:
             f" {'the' if run.scenario.boards[0].foot else 'a plausible'} sole has {toes} and"
             f" {heel}; the worst moment was at {worst_tick * run.tick_s:.3f} s"
         )
-    if (tick := tilted_tick(run)) is not None:
+    if (tick := metrics.contact.tilted_tick) is not None:
         yield f"the foot's tilt passed {degrees(ROCKING_RAD):g}° {_at(run, tick)}"
     if unloaded := matching_rows(metrics.contact.cop_m, np.isinf):
         yield (
