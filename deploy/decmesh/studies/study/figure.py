@@ -11,6 +11,7 @@ runs, include a fall, lack an outage or are lower bounds have the same marks as 
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import cache, partial
 from math import ceil, inf, isfinite, isnan, nan
 from statistics import fmean, median
@@ -170,7 +171,7 @@ def _line_figure(
             line_rows.sort(key=lambda row: x.at(row[x.key]))
             line_style = style_of_line(order, count, joined=x.is_ordered)
             label = series.text(value) if series and _has_label(order, series) else None
-            shifted = x._replace(shift=CATEGORY_WIDTH * ((order + 0.5) / count - 0.5))
+            shifted = replace(x, shift=CATEGORY_WIDTH * ((order + 0.5) / count - 0.5))
             if measure_of(name).kind is Kind.FALL:
                 # Fall rates often coincide, at 0 or 100 %.
                 line_style["markersize"] = nested_marker_size(order, count)

@@ -1,6 +1,7 @@
 """The table and the figure of the differences from a baseline."""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from itertools import groupby
 from math import ceil
 from operator import attrgetter
@@ -137,7 +138,7 @@ def versus_drawing(versus: Versus, found: Sequence[Difference], scenario: str) -
     ]
     for each, label in zip(found, labels, strict=True):
         order = series.index(label)
-        shifted = x._replace(shift=CATEGORY_WIDTH * ((order + 0.5) / len(series) - 0.5))
+        shifted = replace(x, shift=CATEGORY_WIDTH * ((order + 0.5) / len(series) - 0.5))
         _draw(panels[names.index(each.measure)], shifted.at(each.values[key]), each, styles[order])
     for axes, name in zip(panels, names, strict=False):
         axes.axhline(0.0, color=INK, linewidth=0.6, zorder=1)
