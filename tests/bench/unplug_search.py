@@ -6,7 +6,8 @@ from tests.bench.commands import Checkout, checkouts_of
 from tests.bench.registry import BASELINE, Contender, Figures, Group, Ratio, Settings
 
 CHAIN = 'extends = "chain"\nbody.modules = {modules}\nrun.duration_s = 3.0\n'
-CLAIMS = "".join(f'tolerate."unplug j{joint}" = "5s"\n' for joint in range(1, 5))
+CLAIMS = '[tolerate]\nunplug = "5s"\n'
+"""The table that `stress --rows unplug --longest 5s` suggests for four joints. It covers each."""
 FILES = {"five.toml": CHAIN.format(modules=5), "four.toml": CHAIN.format(modules=4) + CLAIMS}
 GOALS = {"stress five.toml --rows unplug --longest 5s": 1.6, "test four.toml": 2}
 """Each command, and the goal for its speed-up over 0.19.0."""
