@@ -8,8 +8,10 @@ from numpy.typing import NDArray
 
 from decmesh.tabular.columns import Flags, Floats, blocks
 
-SEQUENTIAL_TERMS_MAX = 3
-"""NumPy adds a longer row of complex numbers pairwise, which rounds differently."""
+SEQUENTIAL_TERMS_MAX = 7
+"""NumPy adds a longer row in interleaved parts, which rounds differently."""
+PAIRED_TERMS = 4
+"""In a shorter row of complex numbers, it adds only the first terms pairwise."""
 
 
 def parts(*columns: NDArray[Any]) -> Iterator[NDArray[Any]]:
@@ -24,9 +26,11 @@ def integer_sum(column: NDArray[Any]) -> int:
 
 def row_sums(columns: Sequence[NDArray[Any]]) -> NDArray[Any]:
     """Add columns in memory, bit-identical to `sum(axis=1)`, which is slow on a narrow table."""
-    if len(columns) <= SEQUENTIAL_TERMS_MAX:
-        return np.asarray(sum(columns))
-    return np.asarray(np.stack(columns, axis=1).sum(axis=1))
+    if len(columns) > SEQUENTIAL_TERMS_MAX:
+        return np.asarray(np.stack(columns, axis=1).sum(axis=1))
+    if len(columns) >= PAIRED_TERMS and np.iscomplexobj(columns[0]):
+        columns = columns[0] + columns[1], columns[2] + columns[3], *columns[PAIRED_TERMS:]
+    return np.asarray(sum(columns))
 
 
 def matching_rows(column: NDArray[Any], matches: Callable[[NDArray[Any]], Flags]) -> range:
