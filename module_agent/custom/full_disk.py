@@ -1,4 +1,4 @@
-"""The recognition of a full disk in an exception, and in the recorded fault of a board."""
+"""The recognition of a full disk in an exception."""
 
 import errno
 import re
@@ -9,8 +9,6 @@ FULL_DISK_TEXT = re.compile(
     r"No space left on device|Disk quota exceeded|\d+ requested and \d+ written|disk is full"
 )
 """Libraries such as NumPy and SQLite report a full disk in a message, without an error number."""
-FAULT_PREFIX = "full disk: "
-"""The start of the text of a fault that a full disk has caused. Recordings keep it."""
 
 
 def full_disk(error: BaseException) -> BaseException | None:

@@ -216,7 +216,7 @@ class Board(Firmware):
         """Enter the fault state for good, after custom code has failed."""
         self.fault = fault
         self.state = self._quality = entered(self.state, State.FAULT)
-        self._fault_frames = self.writer.fault_frames(tick, fault.code, fault.summary)
+        self._fault_frames = self.writer.fault_frames(tick, fault)
         self.election.relay(self.config)
 
     # The remaining methods are the interface to the plant and the runtime; see `Firmware`.

@@ -81,7 +81,7 @@ def test_every_event_can_be_formatted_and_summarised(tag: str, data: st.DataObje
     assert [entry.text for entry in event_entries(trajectory)] == listed
     timeline(trajectory)
     faults = RunAnalysis(trajectory).summary["faults"]
-    assert bool(faults) == (tag == "fault")
+    assert bool(faults) == (tag in ("fault", "full_disk_fault"))
 
 
 @pytest.mark.parametrize("tag", COMMANDS)

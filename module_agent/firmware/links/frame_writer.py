@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from typing import NamedTuple, Protocol
 
 from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.controller import FaultError
 from module_agent.firmware.election.epochs import SILENCE, Gossip, ReceivedGossip
 from module_agent.firmware.links.link_receiver import LinkEnd
 from module_agent.firmware.links.relay import Relay
@@ -235,11 +236,11 @@ class FrameWriter:
         )
         return encode(_with_vote_details(frame, vote) if self._reports_votes else frame)
 
-    def fault_frames(self, tick: int, code: int, trace: str) -> tuple[bytes, ...]:
+    def fault_frames(self, tick: int, fault: FaultError) -> tuple[bytes, ...]:
         """Encode a fault of a local tick."""
         if self._translator is not None:
             tick = self._translator.plant_tick(tick)
-        return fault_frames(self.run_id, self.incarnation, tick, code, trace)
+        return fault_frames(self.run_id, self.incarnation, tick, fault)
 
     def _for_below(self, state: State) -> BodyData:
         tick, sample = self.view.for_below(state)
@@ -258,11 +259,9 @@ class FrameWriter:
         return BodyData(tick, segment, PAUSE if pauses else NO_MASS)
 
 
-def fault_frames(
-    run_id: int, incarnation: int, tick: int, code: int, trace: str
-) -> tuple[bytes, ...]:
+def fault_frames(run_id: int, incarnation: int, tick: int, fault: FaultError) -> tuple[bytes, ...]:
     """Encode a fault's text in as many frames as it needs, up to `FAULT_PARTS_MAX`."""
-    truncated = trace[: FAULT_PARTS_MAX * FAULT_TEXT_BYTES_MAX]
+    truncated = fault.summary[: FAULT_PARTS_MAX * FAULT_TEXT_BYTES_MAX]
     text = "".join(
         char if " " <= char <= "~" or char == "\n" else char.encode("unicode_escape").decode()
         for char in truncated
@@ -272,7 +271,9 @@ def fault_frames(
         for start in range(0, len(text), FAULT_TEXT_BYTES_MAX)
     ][:FAULT_PARTS_MAX]
     return tuple(
-        encode(Fault(run_id, incarnation, tick, code, part, len(texts), chunk))
+        encode(
+            Fault(run_id, incarnation, tick, fault.code, part, len(texts), chunk, fault.full_disk)
+        )
         for part, chunk in enumerate(texts)
     )
 

@@ -292,7 +292,7 @@ def test_only_a_valid_newer_torque_is_awaited() -> None:
 
 def test_a_fault_report_may_be_of_any_tick() -> None:
     driver = make_driver()
-    assert driver.report(1, encode(Fault(RUN, 1, 77, 4, 0, 1, "no vote"))) == (4, "no vote")
+    assert driver.report(1, encode(Fault(RUN, 1, 77, 4, 0, 1, "no vote"))) == (4, "no vote", False)
     assert driver.plant.events[-1] == BoardFault(1, 4, "no vote")
 
 

@@ -53,7 +53,7 @@ def test_a_failure_is_recorded_after_its_last_part() -> None:
     record = finish_tick(lockstep)
     assert events_of(record, "fault") == [[KNEE, 2, "line 0\nline 1\nline 2\n"]]
     failure = lockstep.plant.telemetry.failures[KNEE]
-    assert failure == (FaultCode.CONTROLLER_NO_TORQUE, "line 0\nline 1\nline 2\n")
+    assert failure == (FaultCode.CONTROLLER_NO_TORQUE, "line 0\nline 1\nline 2\n", False)
     assert str(failure) == "fault 2 (controller no torque), line 0"
     assert run_tick(lockstep).events == ()
     assert not lockstep.plant.rejected
@@ -136,7 +136,7 @@ def test_an_unfinished_report_does_not_block_that_of_the_next_incarnation() -> N
     old, new = encode(Fault(RUN, 1, 0, 4, 0, 2, "old")), encode(Fault(RUN, 2, 9, 4, 0, 1, "new"))
     assert telemetry.report(0, old, run_id=RUN, incarnation=1, tick=0) is None
     telemetry.reset(0)
-    assert telemetry.report(0, new, run_id=RUN, incarnation=2, tick=9) == (4, "new")
+    assert telemetry.report(0, new, run_id=RUN, incarnation=2, tick=9) == (4, "new", False)
 
 
 def test_frames_do_not_accumulate_without_a_reader():

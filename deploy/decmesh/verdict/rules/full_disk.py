@@ -2,16 +2,16 @@
 
 from decmesh.recording.trajectory import Trajectory
 from decmesh.verdict.records.follow_up import FollowUp, ObstacleKind
-from module_agent.custom.full_disk import FAULT_PREFIX
+from protocol.robot.events import FullDiskFault
 
 
 def full_disk_line(run: Trajectory, follow_up: FollowUp | None = None) -> str | None:
     """Describe the first write of custom code that met a full disk; None if there is none."""
-    for joint, tick, _, text in run.lost.faults:
-        if text.startswith(FAULT_PREFIX):
+    for tick, event in run.events:
+        if isinstance(event, FullDiskFault):
             return (
-                f"the disk was full when the custom code of {joint} wrote a file at"
-                f" {tick * run.tick_s:.3f} s; free some disk space"
+                f"the disk was full when the custom code of {run.joints[event.board]} wrote a"
+                f" file at {tick * run.tick_s:.3f} s; free some disk space"
             )
     if follow_up is not None and follow_up.obstacle_kind is ObstacleKind.FULL_DISK:
         return follow_up.obstacle

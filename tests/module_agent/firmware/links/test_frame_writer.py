@@ -5,7 +5,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from module_agent.firmware.controller import Candidate
+from module_agent.firmware.controller import Candidate, FaultError
 from module_agent.firmware.election.epochs import Gossip
 from module_agent.firmware.links.frame_writer import BLANK_FRAME, FrameWriter, TickOutput
 from module_agent.firmware.links.link_model import link_models
@@ -16,7 +16,7 @@ from module_agent.firmware.sensing.body_view import AngleAndRate, BodySample
 from module_agent.firmware.sensing.dynamics import UNLOADED
 from module_agent.firmware.sensing.kinematics import CarriedMass
 from protocol.robot.cadence import Cadence
-from protocol.robot.states import State
+from protocol.robot.states import FaultCode, State
 from protocol.wire.copies import BACKFILL, pack_copy
 from protocol.wire.frames import (
     FAULT_PARTS_MAX,
@@ -128,12 +128,14 @@ def test_the_torque_frame_has_the_vote_details_and_the_sizes_for_the_bus(estimat
 
 @pytest.mark.parametrize(("cadence", "tick"), [(None, 10), (CADENCE, 20)])
 def test_a_fault_has_the_plant_tick_and_printable_text(cadence, tick):
-    (payload,) = new_writer(cadence=cadence).fault_frames(10, 4, "a ~\n\té")
+    fault = FaultError(FaultCode(4), summary="a ~\n\té", trace="")
+    (payload,) = new_writer(cadence=cadence).fault_frames(10, fault)
     assert decode(Fault, payload) == Fault(1, 2, tick, 4, 0, 1, "a ~\n\\t\\xe9")
 
 
 def test_a_long_fault_is_truncated_after_escaping():
-    parts = [decode(Fault, each) for each in new_writer().fault_frames(10, 4, "\t" * 10_000)]
+    fault = FaultError(FaultCode(4), summary="\t" * 10_000, trace="", full_disk=True)
+    parts = [decode(Fault, each) for each in new_writer().fault_frames(10, fault)]
     assert [(part.part, part.parts, len(part.text)) for part in parts] == [
         (index, FAULT_PARTS_MAX, FAULT_TEXT_BYTES_MAX) for index in range(FAULT_PARTS_MAX)
     ]
