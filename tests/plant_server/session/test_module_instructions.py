@@ -15,13 +15,17 @@ NECK = 3
 SOCKET = 'socket=[{name="neck", segment="trunk"}]'
 
 
-def instruction(*, deployed=False, **changes):
+def pending(*, deployed=False, **changes):
     scenario = load("add-module")
     paths = deployed_module_paths(scenario, NECK)
     plugs = Plugs(scenario.joints, ("./start" if deployed else "decmesh board {}").format)
     plugs.modules[NECK] = replace(next(iter(paths)), **changes)
     plugs.deployed_paths = {NECK: paths} if deployed else {}
-    return plugs.instruction(NECK, "plug")
+    return plugs
+
+
+def instruction(**keys):
+    return pending(**keys).instruction(NECK, "plug")
 
 
 def test_the_remark_on_an_unknown_file_precedes_the_command():
@@ -33,7 +37,8 @@ def test_the_remark_on_an_unknown_file_precedes_the_command():
 def test_plug_puts_the_absolute_path_of_its_file_into_the_command(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (file := tmp_path / "my 'lamp'.toml").touch()
-    remark, command = with_module_source(instruction(name="lamp"), file.name).split(": ")
+    start = pending(name="lamp").instruction_without_file(NECK)
+    remark, command = with_module_source(start, file.name).split(": ")
     assert "file" not in remark
     assert shlex.split(command) == ["decmesh", "board", "neck", "--module", str(file)]
 
@@ -42,7 +47,7 @@ def test_a_deployed_plant_names_the_file_on_the_host():
     assert instruction(deployed=True).endswith("--module modules/head.toml")
     unscheduled = instruction(deployed=True, name="lamp")
     assert "modules/lamp.toml" in unscheduled
-    assert with_module_source(unscheduled, "local.toml") == unscheduled
+    assert pending(deployed=True, name="lamp").instruction_without_file(NECK) is None
 
 
 @pytest.mark.parametrize(("timer", "needed"), [("plant", 3), ("gossip", 8)])

@@ -308,3 +308,4 @@ def test_the_reply_to_a_live_attachment_names_its_module():
     request = encode_control_request(order, 0)
     reply = json.loads(decompress(Control(twin.lockstep, watch).answer(request, may_command=True)))
     assert "--module head" in reply["to_do"]
+    assert reply["to_do_without_file"].endswith(" --module")
