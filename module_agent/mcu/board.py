@@ -16,7 +16,7 @@ from module_agent.firmware.board_log import BoardLog
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.controller import FaultError
 from module_agent.firmware.firmware import Actuation
-from module_agent.mcu.chip import ChipFaultError
+from module_agent.mcu.chip import ChipFaultError, MissingValueError
 from module_agent.mcu.cores import McuError
 from module_agent.mcu.emulator import ChipSettings
 from module_agent.mcu.image import FirmwareImage
@@ -51,7 +51,7 @@ def chip_settings(config: BoardConfig) -> ChipSettings:
 def start_error(config: BoardConfig, fault: ChipFaultError, log: BoardLog | None) -> McuError:
     """Return the error for a fault during the boot, whose log is not shown elsewhere."""
     output = "" if log is None else log.last_output()
-    if config.mcu is not None and config.mcu.registers and "mcu.registers" not in str(fault):
+    if config.mcu is not None and config.mcu.registers and not isinstance(fault, MissingValueError):
         output += "; if it rejects a peripheral's state, correct the values in mcu.registers"
     return McuError(f"the firmware of {config.joint} cannot start: {fault}{output}")
 

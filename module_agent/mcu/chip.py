@@ -41,6 +41,10 @@ class ChipFaultError(Exception):
     """The firmware cannot go on. The message is one deterministic line."""
 
 
+class MissingValueError(ChipFaultError):
+    """The firmware reads what is not emulated. The message asks for an entry in `mcu.registers`."""
+
+
 class Chip:
     """One emulated microcontroller."""
 
@@ -141,7 +145,7 @@ class Chip:
             )
         elif last_read and self._ticks == 0:  # Vendor libraries time out into an error handler.
             problem += f" after a read of {last_read:#010x}, which is not emulated,"
-        return self._error(problem, position)
+        return self._error(problem, position, asks_for_value=bool(polled))
 
     def _run(self, deadline: int, *, until_asleep: bool = False) -> int:
         """Run up to the cycle `deadline`, and return a `Stop`. Raises `ChipFaultError`."""
@@ -191,14 +195,17 @@ class Chip:
             samples.append((self.register("ipsr"), self._position()))
         return samples
 
-    def _error(self, problem: str, position: Position) -> ChipFaultError:
+    def _error(
+        self, problem: str, position: Position, *, asks_for_value: bool = False
+    ) -> ChipFaultError:
         """A stack overflow or a fault takes precedence, as it causes the other problems."""
         main_stack = self.register("msp")
         if incident := self._processor.incident():
-            problem, *registers, main_stack = incident
+            problem, asks_for_value, *registers, main_stack = incident
             position = Position(*registers)
-        problem = self._stack.overflow(main_stack) or problem
-        return ChipFaultError(f"{problem} {location(self.image, position, self.read)}")
+        overflow = self._stack.overflow(main_stack)
+        kind = MissingValueError if asks_for_value and not overflow else ChipFaultError
+        return kind(f"{overflow or problem} {location(self.image, position, self.read)}")
 
 
 def _reject_call(chip: Chip) -> None:

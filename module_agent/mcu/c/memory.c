@@ -153,12 +153,13 @@ static bool on_invalid_access(void *handle, int access, uint64_t address, int si
   discard_it_state(cpu);
   if (access == ACCESS_WRITE_UNMAPPED || access == ACCESS_WRITE_PROTECTED)
     raise_fault(cpu, FAULT_WRITE, address);
-  else if (address >= PAGE_BYTES && (address ^ cpu->regions[0].start) < FLASH_BLOCK_BYTES)
+  else if (address >= PAGE_BYTES && (address ^ cpu->regions[0].start) < FLASH_BLOCK_BYTES) {
+    cpu->faults.incident.asks_for_value |= !has_incident(cpu);
     fail(cpu,
          "flash outside the ELF is not emulated (read from 0x%08x; set its value in "
          "mcu.registers)",
          (uint32_t)address);
-  else
+  } else
     raise_fault(cpu, FAULT_READ, address);
   return false;
 }

@@ -165,6 +165,7 @@ typedef struct {
 /* The description and position of a fault, or of another reason why the firmware cannot go on. */
 typedef struct {
   char text[160];
+  bool asks_for_value; /* The text asks for an entry in mcu.registers. */
   uint32_t pc, lr, sp, msp;
 } incident_t;
 

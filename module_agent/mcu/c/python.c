@@ -192,8 +192,8 @@ QUERY(incident) {
   const incident_t *incident = &cpu->faults.incident;
   if (!has_incident(cpu))
     Py_RETURN_NONE;
-  return Py_BuildValue("sIIII", incident->text, incident->pc, incident->lr, incident->sp,
-                       incident->msp);
+  return Py_BuildValue("sNIIII", incident->text, PyBool_FromLong(incident->asks_for_value),
+                       incident->pc, incident->lr, incident->sp, incident->msp);
 }
 
 QUERY(take_polled_register) {

@@ -38,10 +38,11 @@ static struct vendor_register *accessed(processor_t *cpu, uint32_t address, cons
   if (entry == NULL)
     fail(cpu, "peripherals are not emulated (%s 0x%08x exceeds the limit of %d registers)", access,
          address, VENDOR_REGISTERS_MAX);
-  else if (!is_debug_component && !cpu->vendor.any_listed)
+  else if (!is_debug_component && !cpu->vendor.any_listed) {
+    cpu->faults.incident.asks_for_value |= !has_incident(cpu);
     fail(cpu, "peripherals are not emulated (%s 0x%08x; set read values in mcu.registers)", access,
          address);
-  else if (!is_debug_component && !entry->listed)
+  } else if (!is_debug_component && !entry->listed)
     log_note(cpu, NOTE_VENDOR_REGISTER,
              "peripherals are not emulated; 0x%08x and other registers that are not in "
              "mcu.registers are plain memory",

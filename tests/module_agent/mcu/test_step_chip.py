@@ -5,7 +5,7 @@ import struct
 
 import pytest
 
-from module_agent.mcu.chip import ChipFaultError
+from module_agent.mcu.chip import ChipFaultError, MissingValueError
 from module_agent.mcu.cores import McuError
 from module_agent.mcu.emulator import ChipSettings
 from module_agent.mcu.image import load_image
@@ -140,3 +140,4 @@ def test_an_error_names_its_cause_function_and_line(image, program, registers, m
     with pytest.raises(ChipFaultError, match=rf"{message} at board\.c:\d+$") as error:
         _booted(image, program, registers=registers)
     assert ("fault" in str(error.value)) == ("fault" in message)
+    assert isinstance(error.value, MissingValueError) == ("mcu.registers" in str(error.value))
