@@ -74,7 +74,13 @@ class Diagnosis(NamedTuple):
     cause: Cause
     rate_hz: float | None
     """A valid rate that the host is expected to hold; None if there is none or it is unknown."""
-    text: str
+    finding: str
+    advice: str
+
+    @property
+    def text(self) -> str:
+        """The finding and the advice in one line."""
+        return f"{self.finding}; {self.advice}"
 
 
 def rates_of(scenario: Scenario) -> Rates:
@@ -118,13 +124,13 @@ def sustainable_rate_hz(load: HostLoad, rates: Rates) -> float | None:
 
 
 def diagnose(load: HostLoad, rates: Rates) -> Diagnosis:
-    """Return the cause of the misses, the suggested rate, and both as one line."""
+    """Return the cause of the misses, the suggested rate, and both in words."""
     cause, rate_hz = cause_of(load), sustainable_rate_hz(load, rates)
-    text = f"{_finding(cause, load)}; {_advice(cause, load, rate_hz)}"
+    advice = _advice(cause, load, rate_hz)
     if unseen := round(load.unseen_boards):
         boards = "1 board was" if unseen == 1 else f"{unseen} boards were"
-        text += f" (measured on the plant's host, where {boards} not found)"
-    return Diagnosis(cause, rate_hz, text)
+        advice += f" (measured on the plant's host, where {boards} not found)"
+    return Diagnosis(cause, rate_hz, _finding(cause, load), advice)
 
 
 def _finding(cause: Cause, load: HostLoad) -> str:

@@ -82,7 +82,7 @@ def realtime_rate(trial: Callable[[float], Trial] = run_trial) -> Check:
             fix = f"use --rate {rate_text(rate_hz)} for realtime runs; lockstep is not affected"
             return Check(ABOUT, "mind", f"paper holds {result}{cause}", fix)
         if diagnosis is not None:
-            cause = f"; at {rate_text(rate_hz)} Hz, {diagnosis.text.partition('; ')[0]}"
+            cause = f"; at {rate_text(rate_hz)} Hz, {diagnosis.finding}"
         lower = [rate for rate in RATES_HZ if rate < rate_hz]
         if not lower or not remaining:
             break

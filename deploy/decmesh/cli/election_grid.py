@@ -23,7 +23,7 @@ from decmesh.text.consensus_rows import (
     ranked_rounds,
     times_text,
 )
-from decmesh.text.leader_rows import INDENT, LEADERS
+from decmesh.text.leader_rows import LEADERS, Detail
 from decmesh.text.overview import labelled_grid
 from protocol.counts import counted
 from protocol.robot.biped import LEGS, SIDES
@@ -87,7 +87,7 @@ def _brief_rows(totals: ElectionTotals) -> Rows:
         elif median < inf:
             text += f"; median {counted(int(median), 'round')}, {median_ms:,.10g} ms"
     yield "Consensus", text
-    lines = [line for line in totals.leader_lines if not line.startswith(INDENT)]
+    lines = [line for line in totals.leader_lines if not isinstance(line, Detail)]
     yield from labelled(LEADERS, lines[1:] or lines)
 
 

@@ -83,7 +83,7 @@ def test_custom_code_needs_consent_and_its_late_fall_needs_no_event(tmp_path: Pa
 def test_a_crash_of_custom_code_before_a_fall_is_named(tmp_path: Path, tick: int) -> None:
     (tmp_path / "limp.py").write_text(LIMP.replace("0.0", f"0 / (seen.tick < {tick})"))
     text = _explain(tmp_path, f'{SHORT}board.ankle.controller = "limp:Limp"')
-    assert "ZeroDivisionError" in text
+    assert text.count("ZeroDivisionError") == 1
 
 
 def test_the_saved_scenario_finds_the_firmware_of_a_recording(tmp_path: Path) -> None:

@@ -65,7 +65,7 @@ def overrun_diagnosis(overruns: Sequence[OwnOverruns]) -> Diagnosis | None:
     first, *others = overruns
     also = f" (likewise {', '.join(each.joint for each in others)})" if others else ""
     advice = "make that code faster, or give its board a lower rate_hz"
-    return Diagnosis("custom-code", None, f"{first.text}{also}; {advice}")
+    return Diagnosis("custom-code", None, f"{first.text}{also}", advice)
 
 
 def _overruns(board: RealtimeBoardTimes) -> Iterator[Floats]:

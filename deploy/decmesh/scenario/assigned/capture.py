@@ -47,7 +47,8 @@ class AssignedValues:
     """The script's assignments for some custom modules, and those that the boards cannot get."""
 
     def __init__(self, sources: Sources) -> None:
-        self.notes: list[str] = []
+        self.notes: list[tuple[str, str]] = []
+        """The module and the text of each warning that has not been issued yet."""
         self.lacking: dict[Address, str] = {}
         """The error for each value that the boards cannot get, until it is assigned again."""
         self._sources = sources
@@ -100,7 +101,7 @@ class AssignedValues:
         self._modules = now._modules | self._modules
         self._changes(WATCHED_BYTES_MAX)
         self.lacking |= {at: error for at, error in now.lacking.items() if at[0] in added}
-        self.notes += (note for note in now.notes if note.startswith(tuple(added)))
+        self.notes += ((module, text) for module, text in now.notes if module in added)
         return {address: item for address, item in now._assigned.items() if item.module in added}
 
     def check_large_values(self, *, shared: bool) -> list[str]:
@@ -181,7 +182,7 @@ class AssignedValues:
         for name in self._modules:
             if (name,) not in baseline:
                 reason = "the module fails when it is imported on its own"
-                self.notes.append(_message((name, "*"), reason))
+                self.notes.append((name, _message((name, "*"), reason)))
         for address in {**baseline, **self._values}:
             text, left = self._text(address), _LEFT_BY_RUNS.get(self._modules[address[0]], {})
             if address in left and left[address][0] == text:
@@ -191,9 +192,12 @@ class AssignedValues:
                 left.pop(address, None)
                 differing.append(address)
         self._assigned = earlier | self._pickle(differing)
+        problem = (
+            "differs from its file, which may have been edited after the import; the boards get"
+            " the script's value, so reload the module if you edited it"
+        )
         self.notes += (
-            f"{assignment.name} differs from its file, which may have been edited after the import;"
-            " the boards get the script's value, so reload the module if you edited it"
+            (assignment.module, f"{assignment.name} {problem}")
             for assignment in self.assignments
             if not imported(self._modules[assignment.module]).is_certain
         )
@@ -251,7 +255,7 @@ class AssignedValues:
         if any(first == second != present for first, second, present in parts):
             self.lacking[address] = _message(address, reason)
         else:
-            self.notes.append(_message(address, reason))
+            self.notes.append((address[0], _message(address, reason)))
 
 
 def _message(address: Address, reason: object, fix: str = "set it in its file") -> str:

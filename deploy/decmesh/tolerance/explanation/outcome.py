@@ -51,6 +51,8 @@ class Outcome(NamedTuple):
     """All that the run was judged by, whether met or violated."""
     reasons: tuple[Reason, ...] = ()
     """All that count against a pass."""
+    further_faults: tuple[str, ...] = ()
+    """The `controller_faults` that the main reason does not describe."""
 
     @classmethod
     def of(cls, run: JudgedRun, allow: Iterable[str], *, strict: bool) -> Self:
@@ -68,7 +70,10 @@ class Outcome(NamedTuple):
                 failures.append(Failure(reason.kind))
         is_later = bool(reasons) and reasons[0].category is Category.LATER_FAILURE
         problems = (*run.reasons, *(follow_up.reasons if follow_up else ()))
-        faults = (each.message for each in problems if each.kind == WarningKind.CONTROLLER_FAULT)
+        faults = [each for each in problems if each.kind == WarningKind.CONTROLLER_FAULT]
+        # A later failure describes the follow-up's first problem, or the crash before its fall.
+        later = [each for each in run.counted_later(gate) if each.kind != WarningKind.FALL]
+        described = (later if is_later else reasons)[:1]
         return cls(
             status_for(reasons),
             tuple(failures),
@@ -76,10 +81,15 @@ class Outcome(NamedTuple):
             run.numbers["state_sha256"],
             decided=follow_up is None or follow_up.obstacle is None,
             later_s=follow_up.simulated_s if follow_up and is_later else None,
-            controller_faults=tuple(dict.fromkeys(faults)),
+            controller_faults=_messages(faults),
             follow_up=follow_up,
             fall=run.numbers["fall"],
             leaderless=reported(run.leaderless, gate.allowed),
             requirements=tuple(run.requirements),
             reasons=tuple(reasons),
+            further_faults=_messages(each for each in faults if each not in described),
         )
+
+
+def _messages(reasons: Iterable[Reason]) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(reason.message for reason in reasons))

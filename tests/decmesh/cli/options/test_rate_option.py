@@ -57,7 +57,7 @@ def test_another_error_is_not_attributed_to_the_rate():
     ],
 )
 def test_doctor_reports_only_a_rate_that_was_held(limit_hz, verdict, found):
-    diagnosis = Diagnosis("robot", 200.0, "the robot itself; try --rate 200")
+    diagnosis = Diagnosis("robot", 200.0, "the robot itself", "try --rate 200")
     check = realtime_rate(lambda rate_hz: Trial(0.0 if rate_hz <= limit_hz else 0.5, diagnosis))
     assert check.verdict == verdict
     assert check.found.startswith(found)

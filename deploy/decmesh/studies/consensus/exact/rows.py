@@ -16,11 +16,16 @@ from decmesh.studies.consensus.exact.series_text import series_lines
 from decmesh.tabular.csv_file import write_csv_records
 
 CSV = "exact.csv"
-_RULE_FAILS = "the rule fails in a series: "
 NEVER, NOT_AT_FIRST = "never", "not in the first election"
 NOT_WITH_THESE = "not with these urgencies"
 PERIOD_S = 0.1
 """The default of `election.period_s`."""
+
+
+class _RuleError(str):
+    """A `series_pattern` that reports an error of the rule. No column has this distinction."""
+
+    __slots__ = ()
 
 
 class ExactRow(NamedTuple):
@@ -69,7 +74,7 @@ class ExactRow(NamedTuple):
     @property
     def rule_fails(self) -> bool:
         """Whether `series_pattern` reports an error of the rule, and not several winners."""
-        return (self.series_pattern or "").startswith(_RULE_FAILS)
+        return isinstance(self.series_pattern, _RuleError)
 
 
 def rows_of(result: ExactResult) -> Iterator[ExactRow]:
@@ -81,9 +86,8 @@ def rows_of(result: ExactResult) -> Iterator[ExactRow]:
         series = result.series(outcome)
         fails_later = bool(found.later or scope.drifts or (series and series.only_loses_frames))
         error = result.series_error(outcome)
-        series_pattern = (
-            "; ".join(series_lines(case, series)) if series else error and _RULE_FAILS + error
-        )
+        failure = error and _RuleError(f"the rule fails in a series: {error}")
+        series_pattern = "; ".join(series_lines(case, series)) if series else failure
         for loss, mean, worst in found.risks:
             yield ExactRow(
                 graph=case.network,

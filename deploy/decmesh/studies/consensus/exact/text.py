@@ -104,15 +104,20 @@ def _absence(row: ExactRow) -> str:
 def _risk_cells(row: ExactRow) -> tuple[str, ...]:
     mean = _interval(row.probability_min, row.probability)
     between = "-" if row.mtbf_s is None else _time(row.mtbf_s)
-    if row.mtbf_s is not None and mean.startswith(("≤", "≥")):
+    if row.mtbf_s is not None and _shows_bounds(row.probability_min, row.probability):
         between = f"≥ {between}"
     return loss_label(row.loss), mean, _interval(row.worst_order_min, row.worst_order), between
+
+
+def _shows_bounds(low: float, high: float) -> bool:
+    """Return whether two bounds differ in the digits that are printed."""
+    return _probability(low) != _probability(high)
 
 
 def _interval(low: float, high: float) -> str:
     """Format bounds as one number if that shows no difference, and else on a line each."""
     lower, upper = _probability(low), _probability(high)
-    if lower == upper:
+    if not _shows_bounds(low, high):
         return upper
     return f"≥ {lower}\n≤ {upper}" if low else f"≤ {upper}"
 
