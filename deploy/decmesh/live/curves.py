@@ -53,22 +53,24 @@ def curves(
     holders = boards[len(CHAIN_JOINTS) :] if two_legs else ()
     lines = plotted_segments(len(segments), two_legs=two_legs)
     plots = [
-        Curves("Segment angles", "°", [segments[index] for index in lines], tuple(lines)),
-        Curves("Control errors", "°", list(joints), boards, holders),
-        Curves("Joint torques", "N m", list(joints), boards, holders),
+        Curves("angles", "Segment angles", "°", [segments[index] for index in lines], tuple(lines)),
+        Curves("errors", "Control errors", "°", list(joints), boards, holders),
+        Curves("torques", "Joint torques", "N m", list(joints), boards, holders),
     ]
     if in_realtime:
-        plots.append(Curves("Deadlines missed", "%", list(joints), boards, holders))
+        plots.append(Curves("deadlines", "Deadlines missed", "%", list(joints), boards, holders))
     elif len(links) > LINES_MAX:  # A subset would hide a fault on any other link.
-        plots.append(Curves("Frame loss", "%", ["worst link", "mean of all links"]))
+        plots.append(Curves("loss", "Frame loss", "%", ["worst link", "mean of all links"]))
     else:
         link_names = [f"{sender} → {receiver}" for sender, receiver in links]
-        plots.append(Curves("Frame loss", "%", link_names, is_link_loss=True))
+        plots.append(Curves("loss", "Frame loss", "%", link_names, is_link_loss=True))
     if len(bus_lines) > 1:
         names = [bus_lines[index] for index in plotted_indices(len(bus_lines))]
-        plots.append(Curves("Bus load", "%", [*map(_short_sides, names)] if two_legs else names))
+        plots.append(
+            Curves("bus", "Bus load", "%", [*map(_short_sides, names)] if two_legs else names)
+        )
     elif bus_lines:
-        plots.append(Curves("Bus load", "%", ["bus"]))
+        plots.append(Curves("bus", "Bus load", "%", ["bus"]))
     return plots
 
 
@@ -106,5 +108,5 @@ def timeline_setup(scenario: Scenario) -> dict[str, Any]:
         "period_ticks": election.period_ticks,
         "own_timers": election.has_own_timers,
         "rounds": election.rounds,
-        "mcu": Curves("MCU load", "%", names, tuple(emulated)) if names else None,
+        "mcu": Curves("mcu", "MCU load", "%", names, tuple(emulated)) if names else None,
     }

@@ -39,6 +39,8 @@ class RequirementView(Struct, frozen=True):
     message: str
     met: bool
     status: Status
+    is_main_reason: bool
+    """Whether the line of the verdict has its message."""
 
 
 class OutcomeView(Struct, frozen=True):
@@ -65,6 +67,7 @@ def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeV
     if collapse := analysis.collapse:
         headline, tick, cause = COLLAPSED, collapse.tick, collapse_cause(run, collapse)
     leaderless = final_stretches(analysis, analysis.follow_up, analysis.allow)
+    main = reasons[0].subject if reasons and reasons[0].kind is None else None
     return OutcomeView(
         verdict=verdict_text(
             reasons,
@@ -80,7 +83,7 @@ def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeV
         can_save=run.scenario.realtime is None,
         can_repeat=can_repeat,
         requirements=[
-            RequirementView(result.message, result.met, result.status)
+            RequirementView(result.message, result.met, result.status, result.requirement == main)
             for result in analysis.requirements
         ],
     )

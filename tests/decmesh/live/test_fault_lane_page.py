@@ -6,7 +6,9 @@ from typing import NamedTuple
 import pytest
 
 import decmesh
+from decmesh.live.fault_spans import fault_spans
 from decmesh.live.lifecycle import recorded_source
+from decmesh.metrics.injected.fault_log import faults_in_range
 from tests.decmesh.live.pages import NEEDS_BROWSER, served_page
 from tests.decmesh.live.test_timeline_page import position
 
@@ -123,15 +125,15 @@ def test_samples_end_a_healed_cut_and_add_the_next_one(browser, tmp_path):
     cuts = {90: [], 110: ["j1-j2"], 120: ["j1-j2", "j5-j6"], 130: ["j5-j6"], 140: ["j5-j6"]}
     samples = f"""Object.entries({json.dumps(cuts)}).map(([tick, links]) => ({{
       tick: +tick,
-      faults: new Map(links.map((link) => [`${{link}} cut`, [`${{link}} cut`, "cut"]])),
+      faults: new Map(links.map((link) => [`${{link}} cut`, [`${{link}} cut`, "cut", link]])),
     }}))"""
-    call = f"continuedFaults([[95, 100, 'j1-j2 cut', 'cut']], 100, {samples})"
+    call = f"continuedFaults([[95, 100, 'any name', 'cut', ['j1-j2']]], 100, {samples})"
     decmesh.run("paper", set={"run.duration_s": 0.01}).save(tmp_path / "run")
     with served_page(browser, recorded_source([tmp_path / "run"])) as page:
         browser.evaluate(f"import('./samples.js').then((m) => (window.spans = m.{call})), 0")
         page.wait("window.spans")
         spans = browser.evaluate("spans")
-    assert spans == [[95, 121, "j1-j2 cut", "cut"], [120, 141, "j5-j6 cut", "cut"]]
+    assert spans == [[95, 121, "any name", "cut", ["j1-j2"]], [120, 141, "j5-j6 cut", "cut"]]
 
 
 def test_samples_name_no_fault_from_the_merged_values_of_others(browser, tmp_path):
@@ -139,13 +141,31 @@ def test_samples_name_no_fault_from_the_merged_values_of_others(browser, tmp_pat
     values = {90: "loss 10 %", 110: "loss 10 %", 120: "loss 10 %, delay 1 ms"}
     samples = f"""Object.entries({json.dumps(values)}).map(([tick, text]) => ({{
       tick: +tick,
-      faults: new Map([[`j1-j2 ${{text}}`, [`j1-j2: ${{text}}`, "link"]]]),
+      faults: new Map([[`j1-j2 ${{text}}`, [`j1-j2: ${{text}}`, "link", "0-1"]]]),
     }}))"""
-    names = ["j1-j2: loss 10 %", "j1-j2: trace"]
-    call = f"continuedFaults({json.dumps([[0, 100, n, 'link'] for n in names])}, 100, {samples})"
+    faults = [["j1-j2: loss 10 %", "link", ["0-1"]], ["j1-j2: trace", "link", []]]
+    call = f"continuedFaults({json.dumps([[0, 100, *each] for each in faults])}, 100, {samples})"
     decmesh.run("paper", set={"run.duration_s": 0.01}).save(tmp_path / "run")
     with served_page(browser, recorded_source([tmp_path / "run"])) as page:
         browser.evaluate(f"import('./samples.js').then((m) => (window.spans = m.{call})), 0")
         page.wait("window.spans")
         spans = browser.evaluate("spans")
-    assert spans == [[0, 121, name, "link"] for name in names]
+    assert spans == [[0, 121, *each] for each in faults]
+
+
+def test_the_server_and_the_samples_name_the_same_parts(browser, tmp_path):
+    events = [cut(0.01, "knee-hip"), {"at_s": 0.01, "do": "unplug", "joint": "ankle"}]
+    decmesh.run("paper", set={"run.duration_s": 0.05, "event": events}).save(tmp_path / "run")
+    source = recorded_source([tmp_path / "run"])
+    run = source.runs[0].run
+    view = {
+        "boards": [{"joint": j, "state": "absent" if j == "ankle" else ""} for j in run.joints],
+        "cables": [{"ends": ["knee", "hip"], "links": [{"look": "cut", "faults": "cut"}]}],
+    }
+    call = f"[...m.sampleOf({json.dumps(view)}, 0).faults.values()].map((each) => each.slice(1))"
+    with served_page(browser, source) as page:
+        browser.evaluate(f"import('./samples.js').then((m) => (window.parts = {call})), 0")
+        page.wait("window.parts")
+        sampled = browser.evaluate("parts")
+    spans = fault_spans(faults_in_range(run), run.end_tick)
+    assert sorted(sampled) == sorted([span.kind, *span.parts] for span in spans)

@@ -47,6 +47,13 @@ def test_a_dead_board_fails_the_run_and_leaves_a_met_requirement_inconclusive():
     assert [(line.met, line.status) for line in view.requirements] == [(True, "inconclusive")]
 
 
+def test_only_the_requirement_in_the_verdict_is_its_main_reason():
+    require = 'require=["fell == 0", "energy_j < -1", "energy_j < -2"]'
+    view = outcome_view(RunAnalysis(recording(run("paper", "run.duration_s=0.05", require))))
+    shown = [line.message in view.verdict for line in view.requirements]
+    assert [line.is_main_reason for line in view.requirements] == shown == [False, True, False]
+
+
 def test_every_ending_has_a_headline():
     assert set(HEADLINES) == {row.ending for row in RUN_ENDS}
 

@@ -30,7 +30,7 @@ function describe(robot, outcome) {
   robot.find(".outcome details").hidden = !count;
   robot.find(".outcome summary").textContent = `${count} warning${count === 1 ? "" : "s"}`;
   robot.find(".outcome ul").append(...outcome.warnings.map((textContent) => Object.assign(document.createElement("li"), { textContent })));
-  const others = outcome.requirements.filter(({ message }) => !outcome.verdict.includes(message));
+  const others = outcome.requirements.filter((requirement) => !requirement.is_main_reason);
   robot.find(".requirements").hidden = !others.length;
   robot.find(".requirements").append(...others.map(requirementLine));
   robot.find("[data-action=again]").hidden = !outcome.can_repeat;
@@ -54,9 +54,9 @@ export function showOutcome(robot, index, { onRewind }) {
     },
   };
   for (const [name, action] of Object.entries(actions)) robot.find(`[data-action=${name}]`).addEventListener("click", () => attempt(action));
-  const { name, folder } = robot.about;
+  const { name, folder, names_folder: namesFolder } = robot.about;
   robot.find(".run-name").textContent = name;
-  if (name !== folder && !name.endsWith(`(${folder})`)) robot.find(".run-folder").textContent = `(${folder})`;
+  if (!namesFolder) robot.find(".run-folder").textContent = `(${folder})`;
   robot.find(".headline").textContent = "Analysing the run…";
   attempt(async () => describe(robot, await accepted(get(`outcome?run=${index}`))));
 }

@@ -3,20 +3,20 @@
 
 import { element } from "./chart.js";
 
-// The button of each plot by its title. The last plots are the first to make room.
+// The button of each plot by its kind. The last plots are the first to make room.
 const LABELS = new Map([
-  ["Segment angles", "Angles"],
-  ["Frame loss", "Loss"],
-  ["Deadlines missed", "Deadlines"],
-  ["Joint torques", "Torques"],
-  ["Bus load", "Bus"],
-  ["MCU load", "MCU"],
-  ["Control errors", "Errors"],
+  ["angles", "Angles"],
+  ["loss", "Loss"],
+  ["deadlines", "Deadlines"],
+  ["torques", "Torques"],
+  ["bus", "Bus"],
+  ["mcu", "MCU"],
+  ["errors", "Errors"],
 ]);
 /** The torques of a law and of its baseline. They are the subject of their run, so both are shown even if they must scroll. */
 export const COMPARED = ["law_nm", "baseline_nm"];
 // Any other plot is a signal, which the user has asked for, so it follows the first.
-const rank = ({ title }) => (LABELS.has(title) ? [...LABELS.keys()].indexOf(title) : COMPARED.includes(title) ? -1 : 0.5);
+const rank = ({ kind, title }) => (kind ? [...LABELS.keys()].indexOf(kind) : COMPARED.includes(title) ? -1 : 0.5);
 
 let choices = [];
 /** Return the choices of all robots on the page. */
@@ -32,8 +32,8 @@ export class PlotChoice {
     choices.push(this);
   }
 
-  add(title, figure) {
-    const plot = { title, figure, button: element(this.buttons, "button", "", LABELS.get(title) ?? title) };
+  add(title, figure, kind) {
+    const plot = { kind, title, figure, button: element(this.buttons, "button", "", LABELS.get(kind) ?? title) };
     plot.button.title = `Show or hide: ${title}`;
     plot.button.onclick = () => this.choose(title, figure.hidden);
     this.plots.push(plot);

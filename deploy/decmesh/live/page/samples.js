@@ -2,15 +2,16 @@
 
 const SAMPLES_KEPT = 300;
 
-/** Return the name and the kind of each fault that a view shows. The server's names replace them. */
+/** Return the name, the kind and the part of each fault that a view shows. The server's names replace them; fault_spans.py defines the parts. */
 function faultsOf({ boards, cables }) {
   const used = cables.filter(({ unused }) => !unused);
-  const faulty = used.flatMap(({ name, links }) => links.filter(({ faults }) => faults).slice(0, 1).map(({ look, faults }) => ({ name, look, faults })));
+  const partOf = (ends) => ends.map((end) => boards.findIndex(({ joint }) => joint === end)).join("-");
+  const faulty = used.flatMap(({ name, ends, links }) => links.filter(({ faults }) => faults).slice(0, 1).map(({ look, faults }) => ({ name, look, faults, part: partOf(ends) })));
   const targetOf = ({ name, faults }) => (used.length > 1 && faulty.filter((other) => other.faults === faults).length === used.length ? "all links" : name);
   return new Map([
-    ...boards.filter(({ state, status }) => state === "absent" && !["socket", "starting"].includes(status)).map(({ joint }) => [joint, [`${joint}: no board`, "outage"]]),
-    ...boards.filter(({ state, status }) => state === "absent" && status === "starting").map(({ joint }) => [`${joint} starting`, [`${joint} starting`, "outage"]]),
-    ...faulty.map((link) => (link.look === "cut" ? [`${link.name} cut`, [`${link.name} cut`, "cut"]] : [`${link.name} ${link.faults}`, [`${targetOf(link)}: ${link.faults}`, "link"]])),
+    ...boards.filter(({ state, status }) => state === "absent" && !["socket", "starting"].includes(status)).map(({ joint }) => [joint, [`${joint}: no board`, "outage", joint]]),
+    ...boards.filter(({ state, status }) => state === "absent" && status === "starting").map(({ joint }) => [`${joint} starting`, [`${joint} starting`, "outage", `${joint}/boot`]]),
+    ...faulty.map((link) => (link.look === "cut" ? [`${link.name} cut`, [`${link.name} cut`, "cut", link.part]] : [`${link.name} ${link.faults}`, [`${targetOf(link)}: ${link.faults}`, "link", link.part]])),
   ]);
 }
 
@@ -38,15 +39,15 @@ export function continued(spans, endTick, samples, holds) {
   return all;
 }
 
-/** Return the keys of the `sampled` faults that a fault of the server stands for. One such as `all links cut` has several. */
-function keysOf([, , name, kind], open, sampled) {
-  const isNamed = (text, [key, [label]]) => text === label || text.startsWith(`${key} `);
-  const alike = sampled.filter(([, [, other]]) => other === kind);
-  const named = alike.filter((entry) => isNamed(name, entry));
-  const keys = (named.length ? named : alike.filter((entry) => !open.some((fault) => fault[3] === kind && isNamed(fault[2], entry)))).map(([key]) => key);
+/** Return the keys of the sampled faults that a fault of the server stands for. One such as `all links cut` has several. */
+function keysOf([, , , kind, parts], open, samples) {
+  const keysIn = ({ faults }) => [...faults].filter(([, [, other, part]]) => other === kind && parts.includes(part)).map(([key]) => key);
+  const [before, after] = samples.map(keysIn);
+  // Other values on the same link are another fault.
+  const keys = kind === "link" && before.length ? before : [...before, ...after];
   // Samples show every cut and outage, but no push, and simultaneous link faults only as their merged values.
   const isAlone = kind !== "link" || open.filter((fault) => fault[3] === kind).length === 1;
-  return { keys, isSampled: (named.length > 0 && isAlone) || kind === "cut" || kind === "outage" };
+  return { keys, isSampled: (keys.length > 0 && isAlone) || kind === "cut" || kind === "outage" };
 }
 
 /** Continue the faults that last at `endTick` for as long as the samples show them, and add those that began since. */
@@ -55,21 +56,20 @@ export function continuedFaults(faults, endTick, samples) {
   if (!later.length) return faults;
   const known = samples.findLast(({ tick }) => tick < endTick) ?? samples[0];
   const open = faults.filter(([, end]) => end === endTick);
-  // A fault that began just before `endTick` is both in the spool and new in the samples.
-  const sampled = [...new Map([...known.faults, ...later[0].faults])];
   const listed = new Set(known.faults.keys());
   const extended = faults.map((fault) => {
     if (fault[1] !== endTick) return fault;
-    const { keys, isSampled } = keysOf(fault, open, sampled);
+    // A fault that began just before `endTick` is both in the spool and new in the samples.
+    const { keys, isSampled } = keysOf(fault, open, [known, later[0]]);
     for (const key of keys) listed.add(key);
     const ended = isSampled ? later.findIndex((sample) => !keys.some((key) => sample.faults.has(key))) : -1;
     return ended === 0 ? fault : fault.with(1, later.at(Math.max(ended, 0) - 1).tick + 1);
   });
   // A link shows only the worst values of its faults and its trace. Beside another such fault, only the server can name a new one.
   const isMerged = ([, [, kind]]) => kind === "link" && open.some((fault) => fault[3] === kind);
-  const added = [...new Map(later.flatMap((sample) => [...sample.faults].filter((entry) => !isMerged(entry))))].flatMap(([key, texts]) => {
+  const added = [...new Map(later.flatMap((sample) => [...sample.faults].filter((entry) => !isMerged(entry))))].flatMap(([key, [name, kind]]) => {
     const spans = continued([], endTick, samples, (sample) => sample.faults.has(key));
-    return spans.filter(([first]) => first > later[0].tick || !listed.has(key)).map((span) => [...span, ...texts]);
+    return spans.filter(([first]) => first > later[0].tick || !listed.has(key)).map((span) => [...span, name, kind]);
   });
   return [...extended, ...new Map(added.map((fault) => [`${fault}`, fault])).values()];
 }

@@ -39,7 +39,7 @@ def merged_faults(
     for index, fault in enumerate(listed):
         if fault.pairs:
             end_tick = fault.end_tick if same_end else None
-            groups[fault.first_tick, end_tick, fault.effect_text].append(index)
+            groups[fault.first_tick, end_tick, fault.link_effect].append(index)
     entries: dict[int, _Entry] = {index: (fault, [fault]) for index, fault in enumerate(listed)}
     for first, *others in groups.values():
         parts = [listed[index] for index in (first, *others)]
@@ -53,7 +53,7 @@ def merged_faults(
 def _by_board(run: Trajectory, entries: Sequence[_Entry]) -> Iterator[_Entry]:
     """Merge equal faults that reached all cables of a board in the order of one command."""
     unused = {
-        (fault.first_tick, frozenset(fault.pairs), fault.effect_text): fault
+        (fault.first_tick, frozenset(fault.pairs), fault.link_effect): fault
         for fault, parts in entries
         if fault.pairs and len(parts) == 1
     }
