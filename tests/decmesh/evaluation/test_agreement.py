@@ -8,7 +8,7 @@ import pytest
 
 from decmesh.acceptance.runs import OwnRun
 from decmesh.evaluation.cases import EVALUATIONS
-from decmesh.metrics.network.poor_links import MORE_ROUNDS
+from decmesh.metrics.network import election_causes
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.runner import Sweep
@@ -172,10 +172,10 @@ def test_a_trial_and_an_event_agree_on_a_custom_election(rule, can_fail, tmp_pat
         plans = [plan for each in spaces for plan in Random(0).sample(each.required(), PLANS)]
         outcomes = runner.run(plans)
         for plan, outcome in zip(plans, outcomes, strict=True):
-            reasons = event_run(subject, plan).counted(verdict_gate())
-            if plan.impairment:  # Only a run fails because its links fail most elections.
-                reasons = [each for each in reasons if each.advice != MORE_ROUNDS]
-            assert outcome.failed == (status_for(reasons) is Status.FAIL), plan
+            with monkeypatch.context() as patch:
+                if plan.impairment:  # Only a run fails because its links fail most elections.
+                    patch.setattr(election_causes, "links_fail_most", lambda *_: False)
+                assert outcome.failed == (event_status(subject, plan) is Status.FAIL), plan
     assert any("failed-elections" in outcome.kinds for outcome in outcomes) == can_fail
 
 
