@@ -30,6 +30,14 @@ def test_fading_turns_pass_after_any_duration(body, duration_s):
     assert (analysis.status, analysis.measure("chatter_nm")) == ("pass", 0.0)
 
 
+@pytest.mark.parametrize(("duration_s", "may_fade"), [(2, False), (8.5, True)])
+def test_the_measure_takes_the_follow_up_only_for_a_swing_that_may_fade(body, duration_s, may_fade):
+    trajectory = run(body, *TURNS, f"run.duration_s={duration_s}")
+    analysis = RunAnalysis(trajectory, follow_up=FollowUpPolicy.TEST)
+    assert analysis.measure("chatter_nm") == 0.0
+    assert ("follow_up" in vars(analysis)) == may_fade
+
+
 @pytest.mark.parametrize("duration_s", [6, 12, 30])
 def test_a_lightly_damped_backpack_fails_after_any_duration(duration_s):
     light = "board.knee.servo.kd_s=0.075", "board.*.servo.gravity_weight=0.3"
