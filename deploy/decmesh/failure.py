@@ -5,6 +5,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from decmesh.option_names import spelled
 from protocol.process.exit_codes import ExitCode
 
 
@@ -26,7 +27,7 @@ class FailedError(Exception):
 
 def write_failure(path: Path | str, error: OSError, option: str = "--out") -> FailedError:
     """Describe a failed write by its path, its cause and the option that selects the path."""
-    line = f"cannot write to {path}: {error.strerror or error}; choose another {option}"
+    line = f"cannot write to {path}: {error.strerror or error}; choose another {spelled(option)}"
     return FailedError(ExitCode.NO_OUTPUT, line)
 
 

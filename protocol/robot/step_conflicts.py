@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from protocol.robot.bus import BusSettings
 from protocol.robot.election_protocols import MAX_CONSENSUS
+from protocol.robot.realtime_conflict import RealtimeConflict
 from protocol.robot.settings import BoardSettings, ElectionSettings, RigSettings
 from protocol.robot.step import step_param_problems
 
@@ -20,12 +21,11 @@ def step_conflicts(
     election: ElectionSettings,
     bus: BusSettings | None,
     in_realtime: bool,
-    to_lockstep: str,
     to_wired: str,
 ) -> Iterator[str]:
     """Yield the conflicts of a robot with at least one step board, as `path: reason`.
 
-    `to_lockstep` and `to_wired` are the overrides that the messages recommend.
+    `to_wired` has the overrides that a message recommends for a wireless robot.
     """
     first = next(board for board in boards if board.step is not None)
     for board in boards:
@@ -33,10 +33,10 @@ def step_conflicts(
             yield _mix_conflict(rig, board, first)
         else:
             yield from _board_conflicts(rig, board)
-    unsupported = [
-        ("run.mode", "realtime", to_lockstep, in_realtime),
-        ("election.medium", "wireless", to_wired, election.air is not None),
-    ]
+    if in_realtime:
+        problem = f"run.mode: realtime is not supported with the step board {first.joint}"
+        yield RealtimeConflict.of(problem, rig, f", or {TO_CONTROLLER}")
+    unsupported = [("election.medium", "wireless", to_wired, election.air is not None)]
     if bus is not None:
         unsupported += [
             ("bus.kind", bus.kind, "bus.kind=can-fd", bus.kind == "rs485"),

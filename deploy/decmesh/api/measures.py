@@ -14,10 +14,7 @@ from decmesh.metrics.measures.signals import is_signal_measure, recorded_measure
 from decmesh.recording.election_traffic import has_relayed_votes
 from decmesh.scenario.joint_terms import is_joint_measure
 from decmesh.verdict.analysis import RunAnalysis
-from decmesh.verdict.rules.requirements import (
-    checked_requirement,
-    needs_processes,
-)
+from decmesh.verdict.rules.requirements import measure_problem, needs_processes
 from protocol.robot.scenario import Scenario
 
 
@@ -66,11 +63,8 @@ class Measures(Mapping[str, float | None]):
         """Return the reason why a requirement cannot use a name, if there is one."""
         if self._run.mode == "twin" and name in self._wall_names:
             return needs_processes(name)
-        text = f"{name} == 0"
-        try:
-            checked_requirement(text, self._run.trajectory.scenario, recorded=True)
-        except ValueError as error:
-            return str(error).removeprefix(f"{text!r}: ")
+        if problem := measure_problem(str(name), self._run.trajectory.scenario, recorded=True):
+            return problem
         return undefined_reason(self._run.trajectory, name) if is_signal_measure(name) else None
 
 

@@ -7,7 +7,6 @@ from inspect import currentframe
 from pathlib import Path
 from traceback import walk_stack
 
-from decmesh.api.argument_errors import with_arguments
 from decmesh.scenario.notes import Note
 from decmesh.scenario.uses import Topic
 from protocol.process.streams import one_line
@@ -30,7 +29,7 @@ def show_notes(notes: Iterable[Note]) -> None:
 
 def log_note(note: str) -> None:
     """Log a note. Python prints it to standard error unless the program configures logging."""
-    _LOGGER.warning("%s", one_line(with_arguments(note)))
+    _LOGGER.warning("%s", one_line(note))
 
 
 def warn_at_call(note: str) -> None:
@@ -39,9 +38,3 @@ def warn_at_call(note: str) -> None:
     package = Path(__file__).parents[1]
     level = max(i for i, file in enumerate(files) if file.is_relative_to(package)) + 2
     warnings.warn(note, stacklevel=level)
-
-
-def warn(notes: Iterable[str]) -> None:
-    """Issue a command's notes as warnings, with arguments in place of its flags."""
-    for note in notes:
-        warn_at_call(with_arguments(note.removeprefix("warning: ")))

@@ -11,11 +11,12 @@ from decmesh.acceptance.folders import scenario_names
 from decmesh.acceptance.results import TestResult
 from decmesh.acceptance.specification import Specification, outdated_notes, reject_resolved
 from decmesh.acceptance.suite import Suite, folder_name
-from decmesh.api.argument_errors import naming_arguments
+from decmesh.api.arguments import ARGUMENTS
 from decmesh.api.notes import warn_at_call
 from decmesh.api.scenario import Changes, EditableScenario, for_workers
 from decmesh.api.sweeps import listed, open_sweep, reject
 from decmesh.evaluation.cases import EVALUATIONS
+from decmesh.option_names import spelling
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.user_code.controller_check import collecting_hung_imports, imports_until
 from decmesh.scenario.uses import TEST
@@ -56,7 +57,7 @@ def test(
         FailedError: An option is invalid, or the folder is in use or cannot be written.
 
     """
-    with naming_arguments():
+    with spelling(ARGUMENTS):
         deadline = deadline_after(in_key_unit("time_s", time_s))
         given = (each for group in scenarios for each in listed(group))
         with imports_until(deadline), collecting_hung_imports() as hung:

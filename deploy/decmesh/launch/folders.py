@@ -11,6 +11,7 @@ from itertools import count
 from pathlib import Path
 
 from decmesh.launch.processes import RunFailedError
+from decmesh.option_names import spelled
 from protocol.process.exit_codes import ExitCode
 
 RUNS = Path("runs")
@@ -28,10 +29,10 @@ def new_folder(out: Path | None, name: str) -> Path:
         folder = out or _unique_folder(f"{name}-{time.strftime('%Y%m%d-%H%M%S')}")
         folder.mkdir(parents=True, exist_ok=True)
         if not _try_claim(folder):
-            line = f"{folder} is not empty; choose another folder with --out"
+            line = f"{folder} is not empty; choose another folder with {spelled('--out')}"
             raise RunFailedError(ExitCode.NO_OUTPUT, line)
     except OSError as error:
-        line = f"cannot write to {out or RUNS}: {error.strerror}; choose another --out"
+        line = f"cannot write to {out or RUNS}: {error.strerror}; choose another {spelled('--out')}"
         raise RunFailedError(ExitCode.NO_OUTPUT, line) from error
     return folder
 

@@ -12,6 +12,8 @@ from typing import Self
 from msgspec import Struct
 from msgspec.structs import replace
 
+from decmesh.option_names import spelled
+
 SET = "--set"
 _DOTTED_KEY = re.compile(r"[^.: ]+(\.[^.: ]+)*")
 
@@ -25,7 +27,7 @@ class Problem(Struct, frozen=True):
     source: str = ""
     """The file or the built-in scenario that has the key. Empty if a setting is at fault."""
     option: str = ""
-    """The word in front of a key that a setting has set, such as `--set`."""
+    """The option or word in front of a key that a setting has set, such as `--set`."""
     remark: str = ""
     """Additions to the reason, each with its separator, e.g. a look-alike character in it."""
 
@@ -37,7 +39,7 @@ class Problem(Struct, frozen=True):
         return Problem(key, reason, source) if has_key else Problem("", text, source)
 
     def __str__(self) -> str:
-        subject = f"{self.option} {self.key}" if self.option else self.key
+        subject = f"{spelled(self.option)} {self.key}" if self.option else self.key
         return ": ".join([*filter(None, (self.source, subject)), self.reason + self.remark])
 
     @property

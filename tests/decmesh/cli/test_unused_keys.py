@@ -11,8 +11,8 @@ import decmesh
 from decmesh.cli import tuning
 from decmesh.cli.application import app
 from decmesh.scenario.messages.unused_keys import (
-    FIRMWARE_ONLY,
     IN_PROCESS,
+    firmware_only,
     unused_key_notes,
     written_tables,
 )
@@ -156,7 +156,7 @@ def test_a_consensus_measurement_names_the_faults_of_a_scenario_but_no_key_of_th
     with pytest.warns(UserWarning, match="link and bus.background_load are not used"):
         faulty = measure(protocol="faulty.toml")
     assert {**faulty[0], "protocol": "own"} == plain[0]
-    assert list(unused_key_notes(written_tables("own/robot.toml"), FIRMWARE_ONLY)) == []
+    assert list(unused_key_notes(written_tables("own/robot.toml"), [firmware_only()])) == []
 
 
 @pytest.mark.slow

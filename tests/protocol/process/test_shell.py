@@ -6,7 +6,9 @@ from random import Random
 
 import pytest
 
-from decmesh.api.argument_errors import with_arguments
+from decmesh.api.arguments import ARGUMENTS
+from decmesh.option_names import spelling
+from decmesh.scenario.option_setting import spelled_settings
 from protocol.process.shell import command_line, quote_path, set_options
 from protocol.process.streams import one_line, padded_to_wrap
 
@@ -46,7 +48,8 @@ def test_settings_keep_their_quotes_brackets_and_stars():
 
 
 def test_quoted_settings_become_python_arguments():
-    line = f"use {set_options(['board.*.lumped_delay_ms=12', 'run.mode=lockstep'])}, or"
-    assert with_arguments(line) == (
-        "use set={'board.*.lumped_delay_ms': 12, 'run.mode': 'lockstep'}, or"
-    )
+    settings = ["board.*.lumped_delay_ms=12", "run.mode=lockstep"]
+    assert spelled_settings(settings) == set_options(settings)
+    with spelling(ARGUMENTS):
+        changes = spelled_settings(settings)
+    assert changes == "set={'board.*.lumped_delay_ms': 12, 'run.mode': 'lockstep'}"

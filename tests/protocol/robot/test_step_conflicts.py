@@ -30,7 +30,6 @@ def test_the_first_conflict_names_the_unsupported_setting(settings):
         election=scenario.election,
         bus=scenario.bus,
         in_realtime=False,
-        to_lockstep="",
         to_wired="",
     )
     assert line.partition(":")[0] == overrides[-1].partition("=")[0]

@@ -1,6 +1,5 @@
 """Attribution of a scenario's errors to the settings that caused them, instead of to its file."""
 
-import re
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -21,7 +20,6 @@ from decmesh.scenario.settings import UnreachableKey, joints_of, paths_of
 
 LISTED_MAX = 3
 """A conflict in a built-in scenario names its settings if there are at most this many."""
-TO_LOCKSTEP = re.compile(r"set run\.mode=lockstep( and (?=rig\.))?")
 
 
 def attributed(
@@ -49,9 +47,12 @@ def attributed(
         settings = ", ".join(names) if len(names) <= LISTED_MAX else f"{len(names)} settings"
         source = f"{path.stem} with {settings} changed"
     paths = {key: paths_of(tree, key) for key in reversed(labels)}  # The last setting applies.
+    typed = {str(text): text.typed for text in overrides if isinstance(text, OptionSetting)}
     result = []
     for problem in problems:
-        if problem.source != str(path):
+        if problem.option == SET and (given := typed.get(problem.key)):  # It could not be applied.
+            result.append(replace(_with_similar_key(problem, joints), option="", key=given))
+        elif problem.source != str(path):
             result.append(_with_similar_key(problem, joints))
         elif found := _of_setting(problem, paths, joints):
             key, inner, reworded = found
@@ -59,24 +60,7 @@ def attributed(
             result.append(replace(reworded, source="", option=option, key=name + inner))
         else:
             result.append(replace(problem, source=source))
-    return [_with_options(problem, overrides) for problem in distinct_lines(result)]
-
-
-def _with_options(problem: Problem, overrides: Sequence[str]) -> Problem:
-    """Reword the advice on keys that options set, which a `--set` could not change."""
-    options = [text for text in overrides if isinstance(text, OptionSetting)]
-    if flags := [option.flag for option in options if option == "run.mode=realtime"]:
-        omit = f"omit {' and '.join(flags)}"
-        reason = TO_LOCKSTEP.sub(lambda fix: f"{omit} and set " if fix[1] else omit, problem.reason)
-        problem = replace(problem, reason=reason)
-    for option in options:
-        mention = re.compile(rf"(?<![\w.])(?<!--set ){re.escape(option.key)}(?![\w=])")
-        if (problem.option, problem.key) == (SET, option):
-            problem = replace(problem, option="", key=option.typed)
-        elif not problem.option:
-            problem = replace(problem, key=mention.sub(option.flag, problem.key))
-        problem = replace(problem, reason=mention.sub(option.flag, problem.reason))
-    return problem
+    return distinct_lines(result)
 
 
 def _with_similar_key(problem: Problem, joints: list[str]) -> Problem:

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterable, Iterator
 
+from decmesh.scenario.option_setting import spelled_settings
 from protocol.robot.events import PERFECT, LinkChange, LinkCommand, applies_to
 from protocol.robot.link_stack import FaultEnd, TraceStep
 from protocol.robot.scenario import Scenario
@@ -59,7 +60,8 @@ def link_selector_notes(settings: Iterable[str]) -> Iterator[str]:
     """Yield a note on a setting that seems to narrow the others, but adds a table of its own."""
     keys = {setting.partition("=")[0].strip() for setting in settings}
     for key in sorted(keys & {"link.link", "link.one_way"}):
+        example = spelled_settings(['link=[{link="A-B", one_way=true, loss=0.1}]'])
         yield (
             f"{key} has no effect, because each setting of link adds its own table; set one table,"
-            """ as in --set 'link=[{link="A-B", one_way=true, loss=0.1}]'"""
+            f" as in {example}"
         )

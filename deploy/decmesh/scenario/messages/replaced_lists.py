@@ -13,9 +13,12 @@ from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter
 
+from decmesh.option_names import spelled
 from decmesh.scenario.board_changes import BOARD
 from decmesh.scenario.event_series import occurrences
 from decmesh.scenario.messages.pasted_text import plain_syntax
+from decmesh.scenario.option_setting import flag_of, spelled_settings
+from decmesh.scenario.problems import SET
 from decmesh.scenario.reading import SCENARIOS, extended
 from decmesh.scenario.requirements import normalised
 from decmesh.scenario.schema.event_tables import (
@@ -28,18 +31,23 @@ from decmesh.scenario.settings import SAME_EVENTS, joints_of, value_of
 from decmesh.scenario.user_code.precedence import precedence_notes
 from protocol.counts import first_names
 
-Layers = Sequence[tuple[Path | None, dict[str, Any]]]
-"""The own tables of each file, base first, and then those of settings, which have no path."""
+Layers = Sequence[tuple[Path | str, dict[str, Any]]]
+"""The own tables of each file, base first, and then those of settings, each with its option."""
 EXPLAINED_HEADER = "# The smallest failing scenario that decmesh explain found"
 JOINTS_SHOWN = 8
 _EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent, config={"defer_build": True})
 
 
 class _Layer(NamedTuple):
-    """The keys that one file, or one setting without a `file`, specifies."""
+    """The keys that one file or one setting specifies."""
 
-    file: Path | None
+    origin: Path | str
+    """The file, or the option of the setting."""
     tree: dict[str, Any]
+
+    @property
+    def file(self) -> Path | None:
+        return self.origin if isinstance(self.origin, Path) else None
 
     @property
     def is_built_in(self) -> bool:
@@ -53,9 +61,9 @@ class _Layer(NamedTuple):
 
     @property
     def name(self) -> str:
-        if self.file is None:
-            return "--set"
-        return self.file.stem if self.is_built_in else str(self.file)
+        if isinstance(self.origin, str):
+            return spelled(self.origin)
+        return self.origin.stem if self.is_built_in else str(self.origin)
 
 
 def _events(entry: Any) -> Iterator[object]:
@@ -78,26 +86,26 @@ LISTS: dict[str, tuple[str, StandardForm]] = {
 
 def setting_layers(settings: Sequence[str]) -> Layers:
     """Return a layer for each setting that replaces a whole list."""
-    pairs = (setting.partition("=")[::2] for setting in settings)
+    parts = ((flag_of(setting), *setting.partition("=")[::2]) for setting in settings)
     return [
-        _list_layer(name, value_of(text.strip()))
-        for key, text in pairs
+        _list_layer(flag, name, value_of(text.strip()))
+        for flag, key, text in parts
         if (name := plain_syntax(key).strip()) in (BOARD, *LISTS)
     ]
 
 
 def assigned_layers(keys: Sequence[str], tree: dict[str, Any]) -> Layers:
     """Return a layer for each list among the keys that a script has set in `tree`."""
-    return [_list_layer(key, tree.get(key)) for key in keys if key in (BOARD, *LISTS)]
+    return [_list_layer(SET, key, tree.get(key)) for key in keys if key in (BOARD, *LISTS)]
 
 
-def _list_layer(key: str, value: object) -> tuple[None, dict[str, Any]]:
-    return None, {key: value if isinstance(value, list) else []}
+def _list_layer(option: str, key: str, value: object) -> tuple[str, dict[str, Any]]:
+    return option, {key: value if isinstance(value, list) else []}
 
 
 def replaced_list_notes(sources: Layers, tree: dict[str, Any]) -> Iterator[str]:
     """Yield a line for each list that drops inherited entries. `tree` is the merged result."""
-    if not (files := [(path, own) for path, own in sources if path is not None]):
+    if not (files := [(path, own) for path, own in sources if isinstance(path, Path)]):
         return
     yield from precedence_notes(files, tree)
     layers = [_Layer(*source) for source in sources]
@@ -125,7 +133,8 @@ def dropped_board_notes(files: Layers, *, only_partial: bool = False) -> Iterato
             base = next(layer for layer in reversed(layers[:index]) if layer.file)
             names = first_names(dropped, JOINTS_SHOWN)
             example = f"{BOARD}.{(kept or inherited)[-1]}"
-            form = f"[{example}] instead of [[board]]" if new.file else f"--set {example}.KEY=VALUE"
+            as_setting = spelled_settings([f"{example}.KEY=VALUE"], quote=str)
+            form = f"[{example}] instead of [[board]]" if new.file else as_setting
             yield (
                 f"the boards of {new.name} replace those of {base.name} and drop {names}; to change"
                 f" one board and keep the others, write {form}"
@@ -151,7 +160,7 @@ def _notes(key: str, layers: Sequence[_Layer], final: object) -> Iterator[str]:
         )
         if count and not new.is_explained:
             base = next(layer for layer in reversed(layers[:new_index]) if layer.file)
-            inherited = base.name if old.file else "an earlier --set"
+            inherited = base.name if old.file else f"an earlier {old.name}"
             place = f"`decmesh scenarios {old.name}`" if old.is_built_in else old.name
             entries, them = (noun, "it") if count == 1 else (f"{noun}s", "them")
             yield (

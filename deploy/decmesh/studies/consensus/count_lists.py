@@ -10,6 +10,7 @@ The ranges are those of `study --vary`, except that the step is 1 by default.
 
 from collections.abc import Callable
 
+from decmesh.option_names import spelled
 from decmesh.studies.study.design import range_steps
 
 
@@ -22,9 +23,9 @@ def parse_counts(text: str, option: str, warn: Callable[[str], None] = lambda _:
     try:
         items = [_values(item, problems.append) for item in text.split(",")]
     except ValueError as error:
-        raise ValueError(f"{option} {error}") from error
+        raise ValueError(spelled(option, error)) from error  # The error starts with the value.
     for problem in problems:
-        warn(f"warning: {option}: {problem}")
+        warn(f"warning: {spelled(option)}: {problem}")
     return list(dict.fromkeys(count for counts in items for count in counts))
 
 

@@ -4,6 +4,7 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
+from decmesh.option_names import spelled
 from decmesh.studies.consensus.graph_files.arc_file import GraphFileOptions, read_arcs
 from decmesh.studies.consensus.graphs import GRAPHS, Topology
 
@@ -47,7 +48,9 @@ def _is_file(name: str) -> bool:
 
 def _family(name: str, size: int, seed: int) -> Topology:
     if not BOARDS_MIN <= size <= BOARDS_MAX:
-        raise ValueError(f"--boards {size} is out of range; use {BOARDS_MIN} to {BOARDS_MAX}")
+        raise ValueError(
+            f"{spelled('--boards', size)} is out of range; use {BOARDS_MIN} to {BOARDS_MAX}"
+        )
     return Topology(name, size, seed)
 
 
@@ -74,5 +77,5 @@ def _read(graph: str, files: GraphFileOptions) -> Topology:
         line = f"unknown graph {graph!r}; use {', '.join(GRAPHS)}, or the path of a graph file"
         raise ValueError(line) from None
     except OSError as error:
-        line = f"{graph}: {error.strerror}; --graph takes a graph name or a graph file"
+        line = f"{graph}: {error.strerror}; {spelled('--graph')} takes a graph name or a graph file"
         raise ValueError(line) from None

@@ -6,6 +6,7 @@ that asks for votes, as Raft does, also needs their way back.
 
 from collections.abc import Sequence
 
+from decmesh.option_names import spelled
 from decmesh.studies.consensus.run import ROUNDS_MAX, ConsensusRow
 
 
@@ -17,11 +18,12 @@ def round_trip_advice(rows: Sequence[ConsensusRow]) -> str | None:
         never_won = [row for row in undecided if row.enabled_1 == 0]
         problem = "had no winner, although R holds a round trip. Votes may be split."
         return f"{_names(never_won)} {problem}" if never_won else None
+    advice = f"{_names(hurried)} mostly had no winner. For a round trip, use"
     if any(row.bus for row in rows):  # A number would pass for `election.rounds`.
-        return f"{_names(hurried)} mostly had no winner. For a round trip, use more --rounds"
+        return f"{advice} more {spelled('--rounds')}"
     # The option applies to every row, so it must not shorten the elections of another one.
     rounds = min(max(map(_round_trip_or_more, rows)), ROUNDS_MAX)
-    return f"{_names(hurried)} mostly had no winner. For a round trip, use --rounds {rounds}"
+    return f"{advice} {spelled('--rounds', rounds)}"
 
 
 def _names(rows: Sequence[ConsensusRow]) -> str:

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from decmesh.launch.emulation import check_c_params, reject_serial_chips
-from decmesh.scenario.messages.unused_keys import FIRMWARE_ONLY, notes_of, written_tables
+from decmesh.scenario.messages.unused_keys import firmware_only, notes_of, written_tables
 from decmesh.scenario.prepare import prepare
 from decmesh.scenario.uses import CONVERT
 from module_agent.firmware.config import BoardConfig, board_config
@@ -66,7 +66,7 @@ def first_board(firmware: StepFirmware) -> BoardConfig:
 def unused_scenario_notes(firmware: StepFirmware) -> Iterator[str]:
     """Yield a note if the firmware's scenario has faults or settings that a measurement omits."""
     if firmware.scenario != SOURCE_SCENARIO:
-        yield from notes_of(written_tables(firmware.scenario), FIRMWARE_ONLY)
+        yield from notes_of(written_tables(firmware.scenario), [firmware_only()])
 
 
 def _check_boards(scenario: Scenario) -> None:

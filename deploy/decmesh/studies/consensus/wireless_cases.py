@@ -7,6 +7,7 @@ rounds therefore shows the cost of limiting the wireless channel to the same num
 from collections.abc import Sequence
 from itertools import product
 
+from decmesh.option_names import spelled
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.diameter import rounds_needed
 from decmesh.studies.consensus.graphs import Topology
@@ -25,12 +26,13 @@ def wireless_channel(weakest: float, noise: float) -> Air:
     """
     if not 1 / FULL <= weakest <= 1.0:
         raise ValueError(
-            f"--weakest {weakest:g} is out of range; use a channel gain from {1 / FULL:.3f} to 1"
+            f"{spelled('--weakest', f'{weakest:g}')} is out of range; use a channel gain from"
+            f" {1 / FULL:.3f} to 1"
         )
     if not 0.0 <= noise < weakest / 2:
         line = (
-            f"--noise {noise:g} must be at least 0 and below half of --weakest, so that noise "
-            "cannot be mistaken for a transmission"
+            f"{spelled('--noise', f'{noise:g}')} must be at least 0 and below half of"
+            f" {spelled('--weakest')}, so that noise cannot be mistaken for a transmission"
         )
         raise ValueError(f"{line}; try {weakest / 4:g}")
     return Air(max(1, int(weakest * FULL)), int(noise * FULL))
@@ -41,11 +43,14 @@ def parse_ranges(text: str) -> list[int]:
     items = dict.fromkeys(text.replace(" ", "").split(","))
     if not all(item == ALL or item.isdecimal() for item in items):
         raise ValueError(
-            f"invalid --range {text}; expected comma-separated joint counts or 'all', e.g. 1,5,all"
+            f"invalid {spelled('--range', text)}; expected comma-separated joint counts or 'all',"
+            " e.g. 1,5,all"
         )
     ranges = [BOARDS_MAX if item == ALL else int(item) for item in items]
     if 0 in ranges:
-        raise ValueError("--range 0 reaches no other board; use 1 (adjacent joints) or more")
+        raise ValueError(
+            f"{spelled('--range', 0)} reaches no other board; use 1 (adjacent joints) or more"
+        )
     return ranges
 
 
@@ -62,7 +67,8 @@ def wireless_grid(
     """Return the wired cases, then the wireless ones for each range. Raises ValueError."""
     if max(boards) > BOARDS_MAX:
         raise ValueError(
-            f"{max(boards)} boards exceed the wireless limit of {BOARDS_MAX}; reduce --boards"
+            f"{max(boards)} boards exceed the wireless limit of {BOARDS_MAX}; reduce"
+            f" {spelled('--boards')}"
         )
     wired = grid(
         boards=boards, graphs=["line"], losses=losses, rounds=rounds, epochs=epochs, seed=seed

@@ -16,9 +16,10 @@ from copy import deepcopy
 from functools import lru_cache
 from typing import Any
 
+from decmesh.option_names import WARNING, spelled
 from decmesh.scenario.chain.expansion import MODULES_KEY
 from decmesh.scenario.notes import key_notes
-from decmesh.scenario.option_setting import OptionSetting
+from decmesh.scenario.option_setting import OptionSetting, spelled_settings
 from decmesh.scenario.settings import (
     ALL_LINKS,
     LINK,
@@ -204,7 +205,8 @@ class _EffectCheck:
                     " one of them"
                 )
             if len(set(self._probes[key])) > 1:
-                yield f"warning: --vary {key} has no effect; {self._cause_of(key)}"
+                cause = self._cause_of(key)
+                yield f"{spelled(WARNING)}{spelled('--vary')} {key} has no effect; {cause}"
 
     def settings(self) -> Iterator[str]:
         """Warn of each `--set` that a varied key overrides."""
@@ -221,7 +223,10 @@ class _EffectCheck:
                     if self._changes(setting, [{key: value}]) is False
                 ]
                 names = " and ".join(causes or self._first)
-                yield f"warning: --set {setting} has no effect, because --vary {names} overrides it"
+                yield (
+                    f"{spelled(WARNING)}{spelled_settings([setting], quote=str)} has no effect,"
+                    f" because {spelled('--vary')} {names} overrides it"
+                )
 
     def unused_keys(self) -> list[str]:
         """Return the notes about unused keys that hold before any variation and at every probe."""
@@ -235,7 +240,7 @@ class _EffectCheck:
     def _cause_of(self, key: str) -> str:
         for setting in self._settings:
             if self._has_effect(key, without=setting):
-                return f"--set {setting} overrides it"
+                return f"{spelled_settings([setting], quote=str)} overrides it"
         return "all its values give the same run, because the scenario overrides or ignores the key"
 
     def _has_effect(self, key: str, without: str | None = None) -> bool | None:

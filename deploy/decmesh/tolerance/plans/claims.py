@@ -7,6 +7,7 @@ from math import degrees, inf, isfinite
 from typing import Literal, NamedTuple
 
 from decmesh.failure import FailedError
+from decmesh.option_names import spelled
 from decmesh.scenario.messages.pasted_text import plain_syntax
 from decmesh.scenario.settings import hint
 from decmesh.tolerance.plans.kinds import (
@@ -260,6 +261,6 @@ def _kind_hint(name: str) -> str:
 
 def invalid_claim(text: str, problem: str) -> ClaimError:
     """Return the error for a claim."""
-    error = ClaimError(ExitCode.BAD_INPUT, f"--tolerate {text!r}: {problem}")
+    error = ClaimError(ExitCode.BAD_INPUT, f"{spelled('--tolerate', repr(text))}: {problem}")
     error.claim, error.problem = text, problem
     return error

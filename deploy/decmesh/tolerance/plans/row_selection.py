@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from fnmatch import fnmatchcase
 
 from decmesh.failure import FailedError
+from decmesh.option_names import spelled
 from decmesh.tolerance.plans.claims import Claim, invalid_claim
 from decmesh.tolerance.plans.faults import Target
 from decmesh.tolerance.plans.kinds import BOARD, LINK, SENSOR
@@ -20,8 +21,8 @@ def selected_rows(targets: Sequence[Target], patterns: Sequence[str]) -> list[Ta
             example = next(target for target in targets if target.traits.part is BOARD)
             raise FailedError(
                 ExitCode.BAD_INPUT,
-                f"--rows {pattern!r} matches no row; give a fault, a target or both, e.g."
-                f" {example.label!r} or '*.imu'",
+                f"{spelled('--rows', repr(pattern))} matches no row; give a fault, a target or"
+                f" both, e.g. {example.label!r} or '*.imu'",
             )
     return [
         target

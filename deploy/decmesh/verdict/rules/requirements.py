@@ -115,23 +115,28 @@ def needs_processes(name: str) -> str:
 def checked_requirement(text: str, scenario: Scenario, *, recorded: bool = False) -> Requirement:
     """Parse a requirement on one of a scenario's measures. Raises ValueError."""
     requirement = parse_requirement(text)
-    if "." in requirement.measures[0]:
-        for name in requirement.measures:
-            if error := per_joint_error(name, scenario):
-                raise ValueError(f"{text!r}: {error}")
-        return requirement
-    name, available = requirement.measure, measure_names(scenario) + wall_measure_names(scenario)
+    for name in requirement.measures:
+        if problem := measure_problem(name, scenario, recorded=recorded):
+            raise ValueError(f"{text!r}: {problem}")
+    return requirement
+
+
+def measure_problem(name: str, scenario: Scenario, *, recorded: bool) -> str | None:
+    """Return the reason why a requirement cannot use a measure, and the fix; else None."""
+    if "." in name:
+        return per_joint_error(name, scenario)
+    available = measure_names(scenario) + wall_measure_names(scenario)
     if name not in available:
-        raise ValueError(f"{text!r}: {_unavailable(name, scenario, available)}")
+        return _unavailable(name, scenario, available)
     needs_second_run = measure_of(name).needs is Needs.SECOND_RUN
     if needs_second_run and scenario.realtime is not None:
-        raise ValueError(f"{text!r}: {name} needs a second, deterministic run; use lockstep mode")
+        return f"{name} needs a second, deterministic run; use lockstep mode"
     if needs_second_run and recorded and CustomCode.of(scenario).is_used:
-        raise ValueError(
-            f"{text!r}: {name} needs a second run, and the analysis of a recording executes no"
-            " custom code; use decmesh study"
+        return (
+            f"{name} needs a second run, and the analysis of a recording executes no custom code;"
+            " use decmesh study"
         )
-    return requirement
+    return None
 
 
 def _unavailable(name: str, scenario: Scenario, available: list[str]) -> str:

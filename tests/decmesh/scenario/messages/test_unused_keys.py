@@ -111,11 +111,12 @@ def test_many_keys_fit_one_line():
 
 def test_every_pattern_is_a_key_of_the_schema():
     """A misspelt pattern would never match."""
-    groups = "BY_SCENARIO", "IN_PROCESS", "WITHOUT_REQUIREMENTS", "FIRMWARE_ONLY"
+    groups = "BY_SCENARIO", "IN_PROCESS", "WITHOUT_REQUIREMENTS"
     patterns = [
         key for name in groups for each in getattr(unused_keys, name) for key in each.keys.split()
     ]
     patterns += [f"board.*.{key}" for each in unused_keys.BY_BOARD for key in each.keys.split()]
+    patterns += unused_keys.firmware_only().keys.split()
     unknown = [key for key in patterns if not complete_key(key.removesuffix(".*"))]
     assert unknown == []
 

@@ -6,6 +6,7 @@ of work is the extension of one partial network state by one board, which takes 
 
 from collections.abc import Callable
 
+from decmesh.option_names import spelled
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.graphs import arc_table
 
@@ -73,12 +74,12 @@ def check_size(case: ConsensusCase, *, bursts: bool = False) -> None:
     arcs, network = len(arc_table(case.topology).senders), f"{case.network} of {case.boards} boards"
     if arcs * case.rounds > FRAMES_MAX:
         raise ValueError(
-            f"--exact supports at most {FRAMES_MAX} frames per election, but {network} has"
-            f" {arcs * case.rounds} in {case.rounds} rounds; use --rounds {FRAMES_MAX // arcs} or"
-            " fewer"
+            f"{spelled('--exact')} supports at most {FRAMES_MAX} frames per election, but {network}"
+            f" has {arcs * case.rounds} in {case.rounds} rounds; use"
+            f" {spelled('--rounds', FRAMES_MAX // arcs)} or fewer"
         )
     if bursts and arcs > BURST_ARCS_MAX:
         raise ValueError(
-            f"--burst supports at most {BURST_ARCS_MAX} directed arcs, but {network} has {arcs};"
-            " use a sparser graph, or omit --burst"
+            f"{spelled('--burst')} supports at most {BURST_ARCS_MAX} directed arcs, but {network}"
+            f" has {arcs}; use a sparser graph, or omit {spelled('--burst')}"
         )

@@ -21,6 +21,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from decmesh.option_names import spelled
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.rule_modules import RuleModules
 from decmesh.studies.consensus.exact.snapshot import Snapshot
@@ -46,8 +47,8 @@ class RuleRejectedError(ValueError):
 
 def rejection(case: ConsensusCase, problem: str, fix: str) -> RuleRejectedError:
     """Return the error that rejects the rule of a case."""
-    label = case.variant.protocol.label
-    return RuleRejectedError(one_line(f"--exact cannot verify {label:.80}: {problem}; {fix}"))
+    line = f"{spelled('--exact')} cannot verify {case.variant.protocol.label:.80}: {problem}; {fix}"
+    return RuleRejectedError(one_line(line))
 
 
 class History(NamedTuple):
@@ -220,7 +221,8 @@ class CustomBoard:
 
     def _program_rejection(self) -> RuleRejectedError:
         problem = f"{REFERENCE} keeps its state in another process"
-        return rejection(self._case, problem, "write the rule in Python, or omit --exact")
+        fix = f"write the rule in Python, or omit {spelled('--exact')}"
+        return rejection(self._case, problem, fix)
 
 
 def _global_generators() -> dict[str, object]:

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
 from decmesh.failure import FailedError
+from decmesh.option_names import spelled
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.budget import check_size
 from decmesh.studies.consensus.exact.other_values import with_other_values
@@ -72,17 +73,17 @@ def _check_options(request: ConsensusRequest) -> None:
     """Raise ValueError for an option that a search would ignore, or for too many boards."""
     given = {
         "--processes": request.processes,
-        "--channel superposition": request.wireless,
-        "--range": request.ranges != RANGES,
-        "--weakest": request.weakest != WEAKEST,
-        "--noise": request.noise != 0.0,
-        "--epochs": request.epochs is not None,
-        "--frame": request.frame is not None,
-        "--scheduler": request.scheduler is not None,
-        f"--workers {request.workers}": request.workers not in (None, 1),
+        f"{spelled('--channel')} superposition": request.wireless,
+        spelled("--range"): request.ranges != RANGES,
+        spelled("--weakest"): request.weakest != WEAKEST,
+        spelled("--noise"): request.noise != 0.0,
+        spelled("--epochs"): request.epochs is not None,
+        spelled("--frame"): request.frame is not None,
+        spelled("--scheduler"): request.scheduler is not None,
+        spelled("--workers", request.workers): request.workers not in (None, 1),
     }
     for option in filter(given.get, given):
-        raise ValueError(f"--exact cannot be combined with {option}; omit one of them")
+        raise ValueError(f"{spelled('--exact')} cannot be combined with {option}; omit one of them")
     check_searchable_boards(request, most_family_boards(request))
 
 
@@ -92,15 +93,14 @@ def _burst_ticks(request: ConsensusRequest, loss: float) -> float | None:
         return None
     tick_ns = checked_tick_ns(request.tick)
     burst_ns = round(request.burst.ns, 0)
+    option = spelled("--burst", f"{burst_ns / 1e6:g}ms")
     if not tick_ns <= burst_ns <= BURST_NS_MAX:
-        raise ValueError(
-            f"--burst {burst_ns / 1e6:g}ms is out of range; use one tick ({tick_ns / 1e6:g}ms) to"
-            " one hour"
-        )
+        fix = f"use one tick ({tick_ns / 1e6:g}ms) to one hour"
+        raise ValueError(f"{option} is out of range; {fix}")
     # A pause between two bursts lasts for at least one tick.
     if burst_ns < (least_ns := round(tick_ns * loss / (1.0 - loss))):
         raise ValueError(
-            f"--burst {burst_ns / 1e6:g}ms is too short for a mean loss of {loss:g}; use at least"
+            f"{option} is too short for a mean loss of {loss:g}; use at least"
             f" {least_ns / 1e6:.12g}ms"
         )
     return burst_ns / tick_ns
@@ -108,5 +108,5 @@ def _burst_ticks(request: ConsensusRequest, loss: float) -> float | None:
 
 def _notes(request: ConsensusRequest, cases: Sequence[ConsensusCase]) -> Iterator[str]:
     if request.boards and all(case.topology.arcs for case in cases):
-        yield "--boards is not used, because a graph file defines its boards"
+        yield f"{spelled('--boards')} is not used, because a graph file defines its boards"
     yield from case_notes(cases)

@@ -14,6 +14,7 @@ from itertools import permutations
 from math import fsum
 from typing import NamedTuple
 
+from decmesh.option_names import spelled
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.exact.board_states import BoardStates
 from decmesh.studies.consensus.exact.budget import Budget, BudgetExceededError, check_size
@@ -128,8 +129,8 @@ def _largest_attempt(
         case = states.case
         raise ValueError(
             f"{case.variant.protocol.label} on {case.network} of {case.boards} boards has too many"
-            f" states for --exact in {case.rounds} rounds, even without loss; use fewer boards or"
-            " rounds"
+            f" states for {spelled('--exact')} in {case.rounds} rounds, even without loss; use"
+            " fewer boards or rounds"
         )
     return attempt
 
