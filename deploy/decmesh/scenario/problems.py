@@ -61,6 +61,21 @@ class UnknownKey(Problem, frozen=True):
     """The valid keys of the table, if the reason lists them."""
 
 
+class TableProblem(Problem, frozen=True):
+    """A check of a whole table has failed."""
+
+    keys: tuple[str, ...] = ()
+    """The keys within the table that it concerns."""
+
+
+class KeysError(ValueError):
+    """The error with which a validator of a whole table reports a `TableProblem`."""
+
+    def __init__(self, reason: str, *keys: str) -> None:
+        super().__init__(reason)
+        self.keys = keys
+
+
 class Problems(str):
     """The message of an exception, which keeps the record of each of its lines."""
 

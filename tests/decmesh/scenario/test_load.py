@@ -455,3 +455,14 @@ def test_absolute_gains_require_kp(line: str, tmp_path: Path) -> None:
 def test_a_value_that_is_not_a_number_is_quoted():
     with pytest.raises(ScenarioError, match=r"loss.*'0,2'"):
         load("paper", ["link.loss=0,2"])
+
+
+@pytest.mark.parametrize(
+    ("setting", "is_blamed"), [("every_s=0.2", True), ("at_s=0.2", False), ("link=all", False)]
+)
+def test_a_check_of_a_table_blames_only_a_setting_of_its_keys(setting, is_blamed, tmp_path):
+    event = '{at_s = 0.1, do = "cut", link = "knee-hip", every_s = 0.1}'
+    (file := tmp_path / "my.toml").write_text(f'extends = "paper"\nevent = [{event}]\n')
+    with pytest.raises(ScenarioError, match="every_s needs count") as caught:
+        load(str(file), [f"event.0.{setting}"])
+    assert str(caught.value).startswith("--set" if is_blamed else str(file))

@@ -14,7 +14,7 @@ from decmesh.scenario.messages.key_suggestions import (
 )
 from decmesh.scenario.messages.pasted_text import plain_syntax
 from decmesh.scenario.option_setting import OptionSetting
-from decmesh.scenario.problems import SET, Problem, UnknownKey, distinct_lines
+from decmesh.scenario.problems import SET, Problem, TableProblem, UnknownKey, distinct_lines
 from decmesh.scenario.reading import SCENARIOS
 from decmesh.scenario.settings import UnreachableKey, joints_of, paths_of
 
@@ -88,8 +88,8 @@ def _of_setting(
                 return key, location.removeprefix(path), problem
             table, _, name = path.rpartition(".")
             is_link_name = key.startswith("link.") and location == f"{table}.link"
-            # A check of a whole table has no field for the keys that it compares, but names them.
-            if is_link_name or (location == table and name in problem.reason + problem.remark):
+            is_checked = isinstance(problem, TableProblem) and name in problem.keys
+            if is_link_name or (location == table and is_checked):
                 return key, "", problem
     return None
 

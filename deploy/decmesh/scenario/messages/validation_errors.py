@@ -13,7 +13,7 @@ from pydantic_core import ErrorDetails
 from decmesh.scenario.addresses import HOST_PATTERN, HOST_TEMPLATE_PATTERN
 from decmesh.scenario.key_completion import tables_in
 from decmesh.scenario.messages.key_suggestions import did_you_mean, similar_keys, similar_names
-from decmesh.scenario.problems import Problem, UnknownKey
+from decmesh.scenario.problems import KeysError, Problem, TableProblem, UnknownKey
 from decmesh.scenario.schema.event_tables import LINK_OR_BOARD_PATTERN, LINK_PATTERN
 from decmesh.scenario.schema.serial_table import PORT_PATTERN
 from decmesh.scenario.schema.tables import NAME_PATTERN, ScenarioTable
@@ -74,7 +74,16 @@ def validation_problems(error: ValidationError, root: Any, prefix: str = "") -> 
             continue
         else:
             reason = _wrong_type(issues, tables, path)
-        yield Problem.of(prefix + (f"{path}: {reason}" if path else reason))
+        problem = Problem.of(prefix + (f"{path}: {reason}" if path else reason))
+        inner = _keys_at_fault((specific or issues)[0])
+        yield TableProblem(problem.key, problem.reason, keys=inner) if inner else problem
+
+
+def _keys_at_fault(issue: ErrorDetails) -> tuple[str, ...]:
+    """Return the keys that a validator names, or else all those of an invalid table."""
+    if isinstance(error := issue.get("ctx", {}).get("error"), KeysError):
+        return error.keys
+    return tuple(issue["input"]) if isinstance(issue["input"], dict) else ()
 
 
 def _reason(issue: ErrorDetails, root: Tables) -> str:

@@ -6,6 +6,7 @@ from typing import Annotated, Any
 
 from pydantic import AfterValidator, Field, PlainValidator, WithJsonSchema
 
+from decmesh.scenario.problems import KeysError
 from protocol.robot.step import BUILD_ENTRIES_MAX, MACRO_NAME
 
 TEXT_MAX = 4096
@@ -42,7 +43,7 @@ def _macro_value(value: Any) -> MacroValue:
 def _macro_names(defines: dict[str, MacroValue]) -> dict[str, MacroValue]:
     for name in defines:
         if not re.match(MACRO_NAME, name):
-            raise ValueError(f"{name!r:.40} is not a valid macro name; expected e.g. NODE_ID")
+            raise KeysError(f"{name!r:.40} is not a valid macro name; expected e.g. NODE_ID", name)
     return defines
 
 

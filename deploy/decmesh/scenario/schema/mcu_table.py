@@ -8,6 +8,7 @@ from typing import Annotated
 
 from pydantic import Field, field_validator
 
+from decmesh.scenario.problems import KeysError
 from decmesh.scenario.schema.strict_table import StrictTable
 from protocol.robot.mcu import (
     CLOCK_MHZ_MAX,
@@ -45,14 +46,15 @@ class McuTable(StrictTable):
         checked = {}
         for key, value in registers.items():
             if not ADDRESS.fullmatch(key) or int(key, 16) % 4:
-                raise ValueError(
+                raise KeysError(
                     f"{key!r:.40} is not a valid address; expected a hexadecimal multiple of 4, "
-                    "e.g. 0x40021000"
+                    "e.g. 0x40021000",
+                    key,
                 )
             if not 0 <= value <= WORD_MAX:
-                raise ValueError(f"the value of {key} is out of range; use 0 to {WORD_MAX:#x}")
+                raise KeysError(f"the value of {key} is out of range; use 0 to {WORD_MAX:#x}", key)
             if (address := _address_key(int(key, 16))) in checked:
-                raise ValueError(f"{address} is listed twice; remove one entry")
+                raise KeysError(f"{address} is listed twice; remove one entry", key)
             checked[address] = value
         return dict(sorted(checked.items()))
 

@@ -6,6 +6,7 @@ from typing import Annotated, Any
 
 from pydantic import AfterValidator
 
+from decmesh.scenario.problems import KeysError
 from module_agent.custom.program import COMMAND, FOLDER
 from protocol.robot.scenario import PARAM_LENGTH_MAX, PARAM_NAME_PATTERN, PARAMS_MAX, Params
 from protocol.robot.settings import PATH_LENGTH_MAX
@@ -17,21 +18,23 @@ def checked_params(table: dict[str, Any]) -> Params:
         raise ValueError(f"{len(table)} parameters exceed the limit of {PARAMS_MAX}")
     for name, value in table.items():
         if re.match(PARAM_NAME_PATTERN, name) is None:
-            raise ValueError(f"invalid parameter name {name!r:.40}; use a Python identifier")
+            raise KeysError(f"invalid parameter name {name!r:.40}; use a Python identifier", name)
         has_paths = name in (COMMAND, FOLDER) and isinstance(value, str)
         length_max = PATH_LENGTH_MAX if has_paths else PARAM_LENGTH_MAX
         if isinstance(value, str | list | tuple) and len(value) > length_max:
-            raise ValueError(f"{name} has length {len(value)}; the limit is {length_max}")
+            raise KeysError(f"{name} has length {len(value)}; the limit is {length_max}", name)
         numbers = value if isinstance(value, list | tuple) else [value]
         if not (isinstance(value, str | bool) or all(map(_is_number, numbers))):
-            raise ValueError(
+            raise KeysError(
                 f"{name} must be a finite number, a boolean, a string or a list of numbers"
-                f" (got {value!r:.40})"
+                f" (got {value!r:.40})",
+                name,
             )
         if numbers is value and (rounded := [n for n in numbers if float(n) != n]):
-            raise ValueError(
+            raise KeysError(
                 f"{name} contains {rounded[0]}, which a list would round because it holds floats;"
-                " give that integer a parameter of its own"
+                " give that integer a parameter of its own",
+                name,
             )
     return {
         name: tuple(map(float, value)) if isinstance(value, list | tuple) else value

@@ -5,6 +5,7 @@ from typing import Annotated, Self
 from msgspec.structs import replace
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
+from decmesh.scenario.problems import KeysError
 from protocol.arithmetic.functions import ARITHMETICS, ArithmeticName
 from protocol.robot.hardware import Segment
 
@@ -28,7 +29,8 @@ class SegmentSpecTable(BaseModel):
     @model_validator(mode="after")
     def _check_com(self) -> Self:
         if self.com_m > self.length_m:
-            raise ValueError(f"com_m {self.com_m} must not exceed length_m {self.length_m}")
+            reason = f"com_m {self.com_m} must not exceed length_m {self.length_m}"
+            raise KeysError(reason, "com_m", "length_m")
         return self
 
 
