@@ -270,10 +270,9 @@ def fault_frames(run_id: int, incarnation: int, tick: int, fault: FaultError) ->
         text[start : start + FAULT_TEXT_BYTES_MAX]
         for start in range(0, len(text), FAULT_TEXT_BYTES_MAX)
     ][:FAULT_PARTS_MAX]
+    full_disk = int(fault.full_disk)  # Frames have no booleans.
     return tuple(
-        encode(
-            Fault(run_id, incarnation, tick, fault.code, part, len(texts), chunk, fault.full_disk)
-        )
+        encode(Fault(run_id, incarnation, tick, fault.code, part, len(texts), chunk, full_disk))
         for part, chunk in enumerate(texts)
     )
 
