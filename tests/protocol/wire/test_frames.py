@@ -263,7 +263,8 @@ def test_wrong_field_count_is_malformed(frame: Any) -> None:
     version, kind, fields = _array(frame)
     for length in range(len(fields)):
         assert _reason_for_fields(frame, fields[:length]) is Reason.MALFORMED
-    assert _reason_for_fields(frame, [*fields, 1]) is Reason.MALFORMED
+    surplus = [1, 1] if isinstance(frame, Fault) else [1]  # The first is full_disk.
+    assert _reason_for_fields(frame, [*fields, *surplus]) is Reason.MALFORMED
     for elements in ([version], [version, kind], [version, kind, fields, 1]):
         assert _rejection_reason(seal(msgpack.packb(elements)), frame) is Reason.MALFORMED
     assert _rejection_reason(seal(encode(frame)[:-4] + b"\x01"), frame) is Reason.MALFORMED
