@@ -424,7 +424,7 @@ def test_bounded_fields_match_the_specification() -> None:
         "state", "enabled", "epoch", "round", "candidate", "counter", "counted",
         "payload", "silent", "estimate", "tolerance",
     ]  # fmt: skip
-    assert bounded["Fault"] == ["code", "part", "parts"]
+    assert bounded["Fault"] == ["code", "part", "parts", "full_disk"]
     assert bounded["Observation"] == []
 
 
