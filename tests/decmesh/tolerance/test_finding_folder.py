@@ -50,6 +50,7 @@ def test_the_input_and_its_bases_are_kept(tmp_path):
     (file := tmp_path / "robot.toml").write_text('extends = "findings/child.toml"\n', "utf-8")
     (link := tmp_path / "link.toml").symlink_to(earlier.path / "base.toml")
     assert names(FindingFolder(tmp_path, file)) == ["base", "child"]
+    file.unlink()
     assert names(FindingFolder(tmp_path, link)) == ["base"]
 
 
@@ -57,3 +58,21 @@ def test_the_base_of_an_edited_finding_is_kept(tmp_path):
     base = FindingFolder(tmp_path, None).write("base", TEXT)
     base.with_stem("mine").write_text('extends = "base.toml"\n', "utf-8")
     assert names(FindingFolder(tmp_path, None)) == ["base", "mine"]
+
+
+@pytest.mark.parametrize("project", ["working folder", "scenario", "repository"])
+def test_a_finding_that_another_folder_extends_is_kept(tmp_path, monkeypatch, project):
+    root = tmp_path / "project"
+    for folder in (root / "gate", root / "tests" / "old", tmp_path / "elsewhere"):
+        folder.mkdir(parents=True)
+    monkeypatch.chdir(root if project == "working folder" else tmp_path / "elsewhere")
+    (robot := root / "robot.toml").write_text(TEXT, "utf-8")
+    if project == "repository":
+        (root / ".git").mkdir()
+    earlier = FindingFolder(root / "gate")
+    for name in ("extended", "linked", "unused"):
+        earlier.write(name, TEXT)
+    (root / "tests/old/a.toml").write_text('extends = "../../gate/findings/extended.toml"', "utf-8")
+    (root / "tests/b.toml").symlink_to(earlier.path / "linked.toml")
+    folder = FindingFolder(root / "gate", robot if project == "scenario" else None)
+    assert names(folder) == ["extended", "linked"]
