@@ -23,6 +23,7 @@ from decmesh.verdict.analysis import RunAnalysis
 from decmesh.verdict.records.follow_up_policy import FollowUpPolicy
 from decmesh.verdict.rules import durations
 from module_agent.backend import BACKEND_VARIABLE
+from plant_server.bus.links import bus_layout
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import canonical, with_current_rules
 from protocol.robot.states import State
@@ -200,3 +201,14 @@ def test_save_names_the_change_of_the_encoder_check(tmp_path):
     done = decmesh("save", FRICTION, "--out", tmp_path / "saved.toml")
     assert done.returncode == ExitCode.FAILED
     assert ENCODER_FIX.description in done.stderr
+
+
+def test_a_stored_run_keeps_the_slots_that_were_too_short_for_its_rule():
+    spool = STORED / "fa11e97" / "short-slots.spool"
+    assert_replays(spool)
+    stored = read_recording(spool).trajectory
+    current = with_current_rules(stored.scenario)
+    sizes = [max(bus_layout(each).sizes.values()) for each in (stored.scenario, current)]
+    assert sizes == [56, 64]
+    assert current.digest == stored.scenario.digest
+    assert CHANGED_RULES in " ".join(saved_scenario(spool).text.replace("#", "").split())

@@ -15,12 +15,9 @@ from decmesh.prediction.network.vote_flood import vote_repeats
 from decmesh.scenario.bus_forecast import (
     BusForecast,
     fits_without_backfill,
-    frame_sizes,
 )
 from decmesh.scenario.finding import Finding
 from decmesh.scenario.line_text import line_loads_text
-from plant_server.bus.frame_times import frame_time_ns
-from plant_server.bus.links import largest_frame_sizes
 from protocol.counts import first_names
 from protocol.robot.bus import CAN_BIT_RATE_MAX, BusSettings
 from protocol.robot.scenario import Scenario
@@ -84,11 +81,6 @@ def bus_warnings(
             f" --set election.protocol=max-consensus{params}, or a bus that carries every frame",
             has_override=True,
         )
-    if _exceeds_slot(scenario, scenario.bus):
-        yield (
-            "election.rule: a compact frame with 2 or 3 payload numbers exceeds its time slot and"
-            " is dropped; if the rule sends that many, pad its payload to 4 numbers"
-        )
 
 
 def _overloaded_lines(forecast: BusForecast) -> str:
@@ -108,11 +100,3 @@ def _remedies(scenario: Scenario, bus: BusSettings) -> Finding:
         fixes.reverse()
     choices = Finding.of(*(use_options(fix) for fix in fixes if fix), *remedies, separator=", or ")
     return Finding.of("to end only the overload", choices, separator=", ")
-
-
-def _exceeds_slot(scenario: Scenario, bus: BusSettings) -> bool:
-    largest = largest_frame_sizes(scenario)
-    return any(
-        frame_time_ns(bus, largest[link]) > frame_time_ns(bus, size)
-        for link, size in frame_sizes(scenario).items()
-    )

@@ -134,11 +134,12 @@ def test_every_payload_of_a_custom_rule_stays_within_the_forecast(numbers, tmp_p
 
 @pytest.mark.slow
 @pytest.mark.parametrize("numbers", range(5))
-def test_check_names_the_payloads_that_exceed_a_slot(numbers, tmp_path):
+def test_every_payload_of_a_custom_rule_fits_its_slot(numbers, tmp_path):
     scenario = with_rule(tmp_path, numbers, "rs485")
-    (warning,) = bus_warnings(scenario, bus_forecast(scenario))
-    assert "2 or 3 payload numbers" in warning
-    assert bool(bus_summary(simulated(scenario)).dropped) == (numbers in (2, 3))
+    forecast, bus = bus_forecast(scenario), bus_summary(simulated(scenario))
+    assert not list(bus_warnings(scenario, forecast))
+    assert not bus.dropped
+    assert bus.delay_max_ms <= forecast.delay_max_ms
 
 
 def test_the_printed_delay_is_rounded_up():
