@@ -7,11 +7,12 @@ The first rule that applies gives the cause:
    no realtime priority.
 3. The robot, if it takes most of its cores, or of one core that it cannot leave.
 
-Otherwise the cause is unknown. All functions are pure.
+Otherwise the cause is unknown. A lower rate adds delay, so it is named only if the robot is known
+to be stable at it. The plant has no analysis of the loop, and names none. All functions are pure.
 """
 
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Literal, NamedTuple
 
 from protocol.robot.loop_rates import loop_rate_hz, lowest_rate_hz, rate_text
@@ -73,7 +74,7 @@ class Diagnosis(NamedTuple):
 
     cause: Cause
     rate_hz: float | None
-    """A valid rate that the host is expected to hold; None if there is none or it is unknown."""
+    """A stable rate that the host is expected to hold; None if there is none or it is unknown."""
     finding: str
     advice: str
 
@@ -123,14 +124,21 @@ def sustainable_rate_hz(load: HostLoad, rates: Rates) -> float | None:
     return rate_hz if rate_hz >= rates.lowest_hz * (1.0 - 1e-9) else None
 
 
-def diagnose(load: HostLoad, rates: Rates) -> Diagnosis:
+def diagnose(
+    load: HostLoad, rates: Rates, is_stable_at: Callable[[float], bool | None] = lambda _hz: None
+) -> Diagnosis:
     """Return the cause of the misses, the suggested rate, and both in words."""
     cause, rate_hz = cause_of(load), sustainable_rate_hz(load, rates)
-    advice = _advice(cause, load, rate_hz)
+    stable, lower = rate_hz is not None and is_stable_at(rate_hz), None
+    if stable is None:
+        lower = "a lower --rate at which the robot is stable"
+    elif stable and rate_hz:
+        lower = f"--rate {rate_text(rate_hz)}"
+    advice = _advice(cause, load, lower)
     if unseen := round(load.unseen_boards):
         boards = "1 board was" if unseen == 1 else f"{unseen} boards were"
         advice += f" (measured on the plant's host, where {boards} not found)"
-    return Diagnosis(cause, rate_hz, _finding(cause, load), advice)
+    return Diagnosis(cause, rate_hz if stable else None, _finding(cause, load), advice)
 
 
 def _finding(cause: Cause, load: HostLoad) -> str:
@@ -149,8 +157,7 @@ def _finding(cause: Cause, load: HostLoad) -> str:
     return f"the robot itself takes {share}{also}"
 
 
-def _advice(cause: Cause, load: HostLoad, rate_hz: float | None) -> str:
-    lower = None if rate_hz is None else f"--rate {rate_text(rate_hz)}"
+def _advice(cause: Cause, load: HostLoad, lower: str | None) -> str:
     if cause == "stalls":
         return "a lower rate does not prevent stalls, so check the hypervisor and power management"
     if cause == "unknown":
@@ -158,5 +165,5 @@ def _advice(cause: Cause, load: HostLoad, rate_hz: float | None) -> str:
     if cause == "robot" and load.plant_share > PLANT_SHARE_MAX:
         return "the plant is the limit, so raise run.tick_ms, lower run.substeps or use lockstep"
     if cause == "robot":
-        return f"try {lower}" if lower else "no valid rate is low enough, so use lockstep"
+        return f"try {lower}" if lower else "no stable rate is low enough, so use lockstep"
     return "stop them, or try --realtime-priority" + (f" or {lower}" if lower else "")

@@ -18,6 +18,10 @@ STALLS = QUIET._replace(stalled_share=0.08)
 BOTH = frozenset({0, 1})
 
 
+def is_stable(_rate_hz):
+    return True
+
+
 @pytest.mark.parametrize(
     ("load", "cause", "text"),
     [
@@ -36,7 +40,7 @@ BOTH = frozenset({0, 1})
     ],
 )
 def test_cause_and_advice(load, cause, text):
-    diagnosis = diagnose(load, RATES)
+    diagnosis = diagnose(load, RATES, is_stable)
     assert diagnosis.cause == cause
     assert text in diagnosis.text
 
@@ -46,13 +50,21 @@ def test_a_suggested_rate_is_valid_and_lower():
     for _ in range(1000):
         load = HostLoad(2.0, *(rng.random() for _ in range(3)), 0.0, rng.random(), 0.0, 0.0)
         rates = RATES._replace(current_hz=1000.0 / rng.randint(1, 16))
-        if (rate_hz := diagnose(load, rates).rate_hz) is not None:
+        if (rate_hz := diagnose(load, rates, is_stable).rate_hz) is not None:
             assert rates.lowest_hz <= rate_hz < rates.current_hz
             assert 1000.0 / rate_hz == pytest.approx(round(1000.0 / rate_hz))
 
 
 def test_no_rate_is_suggested_below_the_lowest():
     assert diagnose(ROBOT, RATES._replace(current_hz=62.5)).text.endswith("use lockstep")
+
+
+@pytest.mark.parametrize("load", [ROBOT, OTHERS])
+def test_no_rate_is_named_unless_the_robot_is_stable_at_it(load):
+    unknown, unstable = diagnose(load, RATES), diagnose(load, RATES, lambda _rate_hz: False)
+    assert (unknown.rate_hz, unstable.rate_hz) == (None, None)
+    assert unknown.text.endswith("a lower --rate at which the robot is stable")
+    assert "--rate" not in unstable.text
 
 
 def test_an_old_or_damaged_record_has_no_load():
@@ -92,7 +104,7 @@ def test_a_quota_limits_the_usable_cores():
 
 
 def test_no_rate_is_suggested_for_stalls():
-    assert diagnose(STALLS, Rates(1000.0, 50.0, 1000.0)).rate_hz is None
+    assert diagnose(STALLS, Rates(1000.0, 50.0, 1000.0), is_stable).rate_hz is None
 
 
 def test_a_gap_is_no_stall_if_the_plant_ran_or_waited_for_a_core():

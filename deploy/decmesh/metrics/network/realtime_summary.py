@@ -1,6 +1,7 @@
 """Timing statistics of a realtime run: the key `realtime` of `summary.json`."""
 
 from collections.abc import Sequence
+from functools import partial
 from typing import TypedDict, cast
 
 import numpy as np
@@ -10,7 +11,8 @@ from decmesh.metrics.network.own_overruns import OwnOverruns, overrun_diagnosis
 from decmesh.recording.realtime_times import RealtimeBoardTimes, RealtimeTimes
 from decmesh.tabular.column_statistics import integer_sum
 from decmesh.tabular.columns import Floats
-from protocol.process.miss_causes import MISSED_SHARE_MAX
+from protocol.process.miss_causes import MISSED_SHARE_MAX, diagnose, rates_of
+lazy from decmesh.prediction.quick_stability import is_stable_at
 
 Spread = dict[str, float | None]
 """p50, p99 and max, by nearest rank."""
@@ -126,7 +128,7 @@ class RealtimeKeys(TypedDict):
     """
     suggested_rate_hz: float | None
     """Estimate of a rate that the host can hold; null for stalls and custom code, without a known
-    cause, or if no valid rate is low enough."""
+    cause, or unless the robot is known to be stable at that rate."""
     miss_explanation: str | None
     """The cause and the advice as text; null without `miss_cause`."""
 
@@ -150,9 +152,10 @@ def realtime_summary(
         }
     missed = sum(keys["late"] + keys["skipped"] for keys in boards.values())
     slow = any((keys["missed_share"] or 0.0) > MISSED_SHARE_MAX for keys in boards.values())
-    diagnosis = overrun_diagnosis(overruns) or (
-        times.diagnosis if slow or times.slipped_s else None
-    )
+    diagnosis = overrun_diagnosis(overruns)
+    if diagnosis is None and times.host is not None and (slow or times.slipped_s):
+        scenario = times.scenario
+        diagnosis = diagnose(times.host, rates_of(scenario), partial(is_stable_at, scenario))
     return {
         "missed_share": _share(missed, sum(keys["periods"] for keys in boards.values())),
         "missed": times.policy,

@@ -2,8 +2,9 @@
 
 import pytest
 
-from decmesh.cli.doctor_rate import Trial, realtime_rate
+from decmesh.cli.doctor_rate import RATES_HZ, Trial, realtime_rate
 from decmesh.cli.options.rate_option import load_at_rate
+from decmesh.prediction.quick_stability import is_stable_at
 from decmesh.scenario.load import load
 from protocol.process.miss_causes import Diagnosis
 from protocol.robot.loop_rates import lowest_rate_hz
@@ -71,3 +72,11 @@ def test_doctor_reports_why_the_plant_of_a_trial_did_not_start(monkeypatch):
     monkeypatch.setattr("decmesh.cli.doctor_rate.run", failing_run)
     found = realtime_rate().found
     assert found == "not measured: the plant ended with code 4: plant: port 17700 is in use"
+
+
+@pytest.mark.slow
+def test_doctor_tries_only_rates_at_which_paper_is_stable():
+    paper = load_at_rate("paper", [], 500.0).scenario
+    assert all(is_stable_at(paper, rate_hz) for rate_hz in RATES_HZ)
+    assert is_stable_at(paper, 100.0) is False
+    assert is_stable_at(load_at_rate("hysteresis", [], 500.0).scenario, 250.0) is None
