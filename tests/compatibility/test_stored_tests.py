@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 import decmesh
-from decmesh.acceptance.changes import ONLY_CHECKS
+from decmesh.acceptance.changes import EARLIER_RELEASE
 
 STORED = Path(__file__).parent / "tested"
 
@@ -32,4 +32,4 @@ def test_the_checks_of_a_release_are_compared(release, file, expected):
     Path(file).write_text('extends = "paper"\nrequire = ["leader_max_ms <= 5"]\nrun.duration_s = 1')
     result = decmesh.test(file, out="gate", workers=1)
     assert [(change.name, change.before) for change in result.changes] == expected
-    assert result.remarks == [f"{file}: {ONLY_CHECKS}"]
+    assert result.remarks == [f"{file}: {EARLIER_RELEASE}"]

@@ -15,7 +15,7 @@ from os.path import abspath, expanduser, isfile
 from pathlib import Path
 from typing import Literal, NamedTuple
 
-from msgspec import Struct, convert
+from msgspec import Struct, convert, field
 
 from decmesh.acceptance.specification import Specification
 from decmesh.launch.folders import RUNS
@@ -51,6 +51,8 @@ class StoredRun(Struct):
     state_sha256: str | None
     inputs: str
     """The resolved scenario and the events as they are written, as JSON."""
+    modules: dict[str, str] = field(default_factory=dict)
+    """The SHA-256 of each module that custom code has imported, which `inputs` does not cover."""
 
 
 class _StoredTest(Struct):

@@ -14,11 +14,11 @@ from typing import Any
 
 from decmesh.acceptance.baselines import Baseline, StoredCheck, StoredRun
 from decmesh.acceptance.results import Change, ChangeKind, Check, TestResult
-from decmesh.acceptance.runs import MAIN_MEASURES, STATE_SHA256
+from decmesh.acceptance.runs import MAIN_MEASURES, MODULES, STATE_SHA256
 from decmesh.acceptance.specification import Specification
 from decmesh.evaluation.judged_run import JudgedRun
 from decmesh.report.comparison.differences import Trait, scenario_differences
-from decmesh.report.comparison.setting import NONE
+from decmesh.report.comparison.setting import HASH, HASH_DIGITS, NONE
 from decmesh.tabular.json_types import to_json_types
 from protocol.counts import first_names
 from protocol.process.home_folder import without_home
@@ -33,6 +33,7 @@ CHECKED_KEYS = "require", "tolerate"
 """The settings whose changes show as checks."""
 NAMES_SHOWN = 3
 ONLY_CHECKS = "only the checks were compared, because the earlier test has no readable settings"
+EARLIER_RELEASE = "only the checks were compared, because an earlier release stored no settings"
 SAME_MOTION = "the motion before the follow-up is bit-identical, despite the changed settings"
 OTHER_CAUSE = "the motion has changed, but no setting; check the files and libraries that it uses"
 
@@ -44,7 +45,7 @@ def stored_run(spec: Specification, run: JudgedRun) -> StoredRun:
     inputs = _without_folders([scenario, spec.tables.get("event", [])])
     text = without_home(json.dumps(inputs, separators=(",", ":"), default=to_json_types))
     measures, state_sha256 = run.numbers.get(MAIN_MEASURES, {}), run.numbers.get(STATE_SHA256)
-    return StoredRun(RELEASE, measures, state_sha256, text)
+    return StoredRun(RELEASE, measures, state_sha256, text, run.numbers.get(MODULES, {}))
 
 
 def _without_folders(value: Any) -> Any:
@@ -111,7 +112,7 @@ def _differing(old: dict[str, str], new: dict[str, str]) -> Iterator[tuple[str, 
 def _compare_runs(old: StoredRun | None, new: StoredRun) -> tuple[list[Row], str]:
     """Return the changed measures and settings, and any remark on them."""
     if old is None:
-        return [], ONLY_CHECKS
+        return [], EARLIER_RELEASE
     try:
         settings: list[Row] = [("setting", key, a, b) for key, (a, b) in _settings(old, new)]
     except Exception:  # noqa: BLE001 - a forged scenario can violate any assumption
@@ -133,3 +134,7 @@ def _settings(old: StoredRun, new: StoredRun) -> Iterator[Trait]:
         for trait in scenario_differences(scenarios, events):
             if trait.name.partition(".")[0] not in CHECKED_KEYS:
                 yield trait
+    # A module that only one run imports follows from another change, or from a crash.
+    for name in sorted(old.modules.keys() & new.modules.keys()):
+        if old.modules[name] != new.modules[name]:
+            yield Trait(name + HASH, tuple(run.modules[name][:HASH_DIGITS] for run in (old, new)))

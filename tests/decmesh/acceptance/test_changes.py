@@ -161,7 +161,13 @@ def test_an_edited_law_is_a_change_and_no_machine_is_stored(tmp_path):
     Path("law.py").write_text(LAW.replace("-KP", "-1.1 * KP"))
     settings = [each["name"] for each in repeat()["changes"] if each["kind"] == "setting"]
     assert settings == ["board.hip.controller (SHA-256)"]
-    Path("gains.py").write_text("KP = 310.0")
+    Path("gains.py").write_text("from pathlib import Path\nKP = float(Path('kp.txt').read_text())")
+    Path("kp.txt").write_text("310")
+    result = repeat()
+    settings = [each["name"] for each in result["changes"] if each["kind"] == "setting"]
+    assert (settings, result["remarks"]) == (["gains.py (SHA-256)"], [])
+    assert repeat()["changes"] == []
+    Path("kp.txt").write_text("320")
     assert repeat()["remarks"] == [f"robot.toml: {OTHER_CAUSE}"]
 
 
