@@ -9,6 +9,7 @@ from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
+import psutil
 import pytest
 
 from protocol.process.exit_codes import ExitCode
@@ -163,6 +164,23 @@ def test_top_and_the_stop_command(narrow: Start, tmp_path: Path) -> None:
             top.press(b"q")
             assert top.finish() == ExitCode.OK
         decmesh("stop", "--rig", tmp_path / "run")
+        check_stopped(screen, tmp_path / "run")
+
+
+def test_top_waits_for_a_frozen_plant(narrow: Start, tmp_path: Path) -> None:
+    with narrow(f"run paper {ENDLESS} --out run") as screen:
+        wait_for_ticks(screen, tmp_path / "run")
+        with narrow("top --rig run") as top:
+            top.wait_for("ticks/s")
+            with ExitStack() as frozen:
+                for process in psutil.Process(screen.process.pid).children(recursive=True):
+                    process.suspend()
+                    frozen.callback(process.resume)
+                top.wait_for("does not respond")
+            top.wait_for("ticks/s")
+            decmesh("stop", "--rig", tmp_path / "run")
+            assert top.finish() == ExitCode.OK
+            assert "The run is over." in top.text
         check_stopped(screen, tmp_path / "run")
 
 
