@@ -9,6 +9,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Self
 
+lazy import psutil
+
 from module_agent.mcu.gdb_stub import PACKET_BYTES_MAX
 
 GREETING_TIMEOUT_S = 2.0
@@ -27,8 +29,8 @@ class GdbConnection:
     def accept(cls, listener: socket.socket) -> Self | None:
         """Wait for a connection. Close it and return None unless it begins as GDB's does.
 
-        A port scan therefore releases no chip, and a web page cannot send commands. On Linux,
-        neither can another user.
+        A port scan therefore releases no chip, and neither a web page nor another user can send
+        commands.
         """
         peer, _ = listener.accept()
         with suppress(OSError):
@@ -82,19 +84,31 @@ def is_readable(endpoint: socket.socket) -> bool:
 
 
 def _is_own(peer: socket.socket) -> bool:
-    """Return whether the other end belongs to this user or root. Only Linux can tell."""
+    """Return whether the other end belongs to this user, or on Linux to root."""
+    users = {str(os.geteuid()), os.environ.get("SUDO_UID")}
     if sys.platform != "linux":
-        return True
+        return _is_in_a_process_of(users, peer)
     ends = [
         f"{int.from_bytes(socket.inet_aton(host), sys.byteorder):08X}:{port:04X}"
         for host, port in (peer.getpeername(), peer.getsockname())
     ]
-    users = "0", str(os.geteuid()), os.environ.get("SUDO_UID")
     for table in filter(Path.exists, map(Path, ("/proc/net/tcp", "/proc/net/tcp6"))):
         for row in map(str.split, table.read_text().splitlines()[1:]):
             # An IPv6 socket has the address at its end. A closed socket has no inode.
             if all(map(str.endswith, row[1:3], ends)) and row[9] != "0":
-                return row[7] in users
+                return row[7] in {"0", *users}
+    return False
+
+
+def _is_in_a_process_of(users: set[str | None], peer: socket.socket) -> bool:
+    """Search the sockets of some users' processes. On macOS, only root can list all sockets."""
+    ends = peer.getpeername(), peer.getsockname()
+    for process in psutil.process_iter():
+        with suppress(psutil.Error):
+            if str(process.uids().effective) in users and any(
+                (each.laddr, each.raddr) == ends for each in process.net_connections("tcp4")
+            ):
+                return True
     return False
 
 

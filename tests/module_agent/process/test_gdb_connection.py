@@ -3,12 +3,14 @@
 import os
 import socket
 import sys
+from types import SimpleNamespace
 
 import pytest
 
+from module_agent.process import gdb_connection
 from module_agent.process.gdb_connection import GdbConnection
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux names a socket's owner")
+needs_linux = pytest.mark.skipif(sys.platform != "linux", reason="it names a socket's owner")
 NOBODY = 65534
 
 
@@ -38,12 +40,30 @@ def test_the_same_user_is_served():
     assert is_served(socket.socket())
 
 
+@needs_linux
 def test_another_user_is_rejected(monkeypatch):
     monkeypatch.delenv("SUDO_UID", raising=False)
     assert not is_served(socket_of_another_user(monkeypatch)[0])
 
 
+@needs_linux
 def test_the_user_who_called_sudo_is_served(monkeypatch):
     client, user = socket_of_another_user(monkeypatch)
     monkeypatch.setenv("SUDO_UID", str(user))
     assert is_served(client)
+
+
+@pytest.mark.slow
+def test_other_systems_serve_only_the_processes_of_the_same_user(monkeypatch):
+    user = os.geteuid()
+    monkeypatch.setattr(gdb_connection, "sys", SimpleNamespace(platform="darwin"))
+    monkeypatch.delenv("SUDO_UID", raising=False)
+    own_process = [gdb_connection.psutil.Process()]
+    monkeypatch.setattr(gdb_connection.psutil, "process_iter", lambda: own_process)
+    assert is_served(socket.socket())
+    monkeypatch.setattr(os, "geteuid", lambda: user + 1)
+    assert not is_served(socket.socket())
+    monkeypatch.setenv("SUDO_UID", str(user))
+    assert is_served(socket.socket())
+    own_process.clear()
+    assert not is_served(socket.socket())
