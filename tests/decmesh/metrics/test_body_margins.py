@@ -201,3 +201,25 @@ def test_two_legs_have_a_time_until_calm_and_a_reason_for_the_sole():
     run = analysis("biped", "run.duration_s=0.1", "event=[]")
     assert run.measure("calm_s") < 30
     assert "use foot_tilt_deg" in outcome(run, "sole_margin_cm").reason
+
+
+@pytest.mark.parametrize("lean_deg", [-12, -2, 3, 12])
+def test_the_sole_margin_includes_the_friction_of_a_stuck_ankle(lean_deg):
+    """Friction alone holds the body, so the centre of pressure is below the centre of mass."""
+    run = analysis(
+        "paper",
+        "run.duration_s=0.2",
+        "board.ankle.foot={ahead_m=0.15, behind_m=0.07}",
+        "board.*.passive.friction_nm=10000",
+        "board.*.servo.torque_limit_nm=0.001",
+        "board.*.initial_deg=0",
+        f"board.ankle.initial_deg={lean_deg}",
+    )
+    links = [board.link for board in run.trajectory.scenario.boards]
+    sines = np.sin(run.trajectory.orientations_rad[0])
+    spans_m = sines * [link.length_m for link in links]
+    centres_m = np.cumsum(spans_m) - spans_m + sines * [link.com_m for link in links]
+    forward_m = np.average(centres_m, weights=[link.mass_kg for link in links])
+    assert abs(forward_m) > 0.01
+    expected_cm = 100 * min(0.15 - forward_m, 0.07 + forward_m)
+    assert run.measure("sole_margin_cm") == pytest.approx(expected_cm, abs=1e-6)
