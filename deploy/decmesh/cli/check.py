@@ -75,7 +75,7 @@ def check(
 
     try:
         prepared = prepare(scenario, settings or [], CHECK, may_import)
-        loaded = required(prepared.scenario, None, recorded=False)
+        loaded = required(prepared, None, recorded=False)
         claim_notes = _check_specification(scenario, prepared.written.tree, loaded)
         if not (resolved or no_import):
             check_emulation(loaded, print_notes=False)

@@ -34,7 +34,7 @@ def write_tests(name: str, path: Path, *, as_json: bool) -> None:
         line = f"{name}: a test cannot extend a resolved scenario; name its TOML file"
         raise FailedError(ExitCode.BAD_INPUT, line)
     prepared = prepare(name, (), GENERATE)
-    check_requirements(prepared.scenario)
+    check_requirements(prepared.scenario, prepared.written.path)
     folder = TestFolder(path, prepared.written.path, prepared.scenario)
     log_notes(prepared.notes)
     plan = _planned(name, prepared)

@@ -18,6 +18,7 @@ A requirement that is met is still inconclusive if the run does not confirm it; 
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from math import inf, isinf
+from pathlib import Path
 from typing import NamedTuple, assert_never
 
 import numpy as np
@@ -67,6 +68,7 @@ from decmesh.verdict.rules.lasting_faults import has_lasting_fault
 from decmesh.verdict.rules.open_faults import open_epoch_tick
 from plant_server.session.record import DIVERGED
 from protocol.robot.scenario import Scenario, ScenarioError
+lazy from decmesh.scenario.reading import built_in_name
 
 OUTAGE_NOTE = ", counting the epochs in which an outage left no board"
 OUTSIDE_RANGE = "the time range gives it no value; widen the range"
@@ -82,7 +84,9 @@ class Evidence(NamedTuple):
     """The values of the follow-up that count against any requirement, after a late fault."""
 
 
-def check_requirements(scenario: Scenario, *, recorded: bool = False) -> None:
+def check_requirements(
+    scenario: Scenario, file: Path | None = None, *, recorded: bool = False
+) -> None:
     """Raise `ScenarioError`, with a line each, for requirements that no run could satisfy.
 
     With `recorded`, the run is to be judged from its recording, as in `decmesh run`.
@@ -92,16 +96,20 @@ def check_requirements(scenario: Scenario, *, recorded: bool = False) -> None:
         try:
             checked_requirement(text, scenario, recorded=recorded)
         except ValueError as error:
-            errors.append(f"{scenario.name}: require: {error}")
+            errors.append(f"{_key(scenario, file)}: {error}")
     if errors:
         raise ScenarioError("\n".join(errors))
 
 
-def check_in_process(scenario: Scenario) -> None:
+def check_in_process(scenario: Scenario, file: Path | None = None) -> None:
     """Raise `ScenarioError` for a requirement that an in-process run has no value for."""
     for text in scenario.requirements:
         if (name := parse_requirement(text).measure) in wall_measure_names(scenario):
-            raise ScenarioError(f"{scenario.name}: require: {text!r}: {needs_processes(name)}")
+            raise ScenarioError(f"{_key(scenario, file)}: {text!r}: {needs_processes(name)}")
+
+
+def _key(scenario: Scenario, file: Path | None) -> str:
+    return f"{scenario.name if file is None or built_in_name(file) else file}: require"
 
 
 def needs_processes(name: str) -> str:
