@@ -6,7 +6,6 @@ or an event that takes all frames from only some of the links.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import pairwise
 
 from msgspec.structs import replace
 
@@ -99,11 +98,8 @@ def _per_round(link: LinkParameters, timing: EpochTiming) -> LinkParameters:
 
 def _requested_states(run: Trajectory, pair: Pair) -> Iterator[tuple[int, int, LinkParameters]]:
     """Yield the states of a link without the delay and the loss that a trace sets."""
-    links = fault_history(run).links
-    for first, end, link in links.states(pair):
-        for tick, until in pairwise([first, *links.requests.changes(pair, first, end), end]):
-            own = links.requests.requested(pair, tick)
-            yield tick, until, link._replace(delay_ticks=own.delay_ticks, loss=own.loss)
+    for first, end, link, own in fault_history(run).links.requested_states(pair):
+        yield first, end, link._replace(delay_ticks=own.delay_ticks, loss=own.loss)
 
 
 def _while_alive(run: Trajectory, pair: Pair) -> LinkParameters:

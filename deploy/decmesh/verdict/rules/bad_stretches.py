@@ -17,8 +17,8 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from decmesh.metrics.injected.fault_log import traced_links
-from decmesh.metrics.injected.faults import Fault, FaultKind
+from decmesh.metrics.injected.faults import Fault, FaultKind, links_text
+from decmesh.metrics.injected.history import fault_history
 from decmesh.recording.event_range import EventRange
 from decmesh.scenario.traces.unused_part import WINDOW_S
 from decmesh.tabular.columns import Floats
@@ -29,17 +29,18 @@ FACTOR, LOSS_MARGIN, DELAY_MARGIN_S = 2.0, 0.15, 0.005
 
 def bad_stretches(run: EventRange, tick: int) -> Iterator[Fault]:
     """Yield each stretch before a tick that is worse than all whose outcome is known then."""
-    window = max(round(WINDOW_S / run.tick_s), 1)
+    links, window = fault_history(run).links, max(round(WINDOW_S / run.tick_s), 1)
     known_tick = max(tick - timed_end(run.scenario, 0), window)
-    for target, states in traced_links(run) if known_tick < tick else ():
-        starts, losses, delays_ticks = zip(*states, strict=True)
+    for pairs, states in links.traced_states.items() if known_tick < tick else ():
+        starts, _, losses, delays_ticks = zip(*states, strict=True)
         lengths = np.diff(np.minimum([*starts, tick], tick))
         for name, values, margin in (
             ("loss", np.array(losses), LOSS_MARGIN),
             ("delay", run.tick_s * np.array(delays_ticks), DELAY_MARGIN_S),
         ):
             if span := worse_span(np.repeat(values, lengths), window, known_tick, margin):
-                yield Fault(*span, target, f"heavy {name} in the trace", FaultKind.LINK)
+                effect = f"heavy {name} in the trace"
+                yield Fault(*span, links_text(run, pairs), effect, FaultKind.LINK)
 
 
 def worse_span(values: Floats, window: int, known: int, margin: float) -> tuple[int, int] | None:

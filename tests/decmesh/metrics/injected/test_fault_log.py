@@ -280,3 +280,11 @@ def test_the_work_grows_linearly_with_the_events(kind, shape):
 
     work(10)  # Imports and caches.
     assert work(200) < 4.3 * work(50)
+
+
+@pytest.mark.parametrize("milder", [0.1, 0.0])
+def test_a_fault_that_resumes_during_a_cut_is_no_lost_event(milder):
+    events = [at(0.1, LOSS, 0.4), at(0.2, LOSS | {"loss": milder}, 0.1), at(0.25, CUT, 0.3)]
+    run = analysed(events)
+    assert warnings(run) == list(event_warnings(run.trajectory.scenario)) == []
+    assert [fault.requested.first_tick for fault in run.fault_log.faults] == [100, 250]
