@@ -25,6 +25,7 @@ from decmesh.recording.mcap import channels, viewer_schema
 from decmesh.recording.mcap.reader import COUNTS, HASH
 from decmesh.recording.mcap.seal import is_sealed
 from decmesh.recording.source import RecordSource
+from protocol.process.streams import one_line
 
 UNUSED = frozenset(
     kind.name for kind in (channels.OBSERVATION, channels.EPOCH, *viewer_schema.CHANNELS.values())
@@ -34,8 +35,11 @@ OPTIONAL = UNUSED | {channels.LINK.name}
 """Schemas that no verdict depends on."""
 
 
-class AlteredError(ValueError):
+class AlteredError(UnreadableError):
     """A well-formed file lacks messages of its run, or has others."""
+
+    def __init__(self, source: RecordSource, problem: str, fix: str = "use the original") -> None:
+        super().__init__(f"{source.name} is not a valid recording: {one_line(problem)}; {fix}")
 
 
 def require_unaltered(source: RecordSource, skipped: frozenset[str]) -> None:
@@ -49,14 +53,14 @@ def require_unaltered(source: RecordSource, skipped: frozenset[str]) -> None:
         with source.validating(), gc_disabled():
             deque(_checked(source, source.chunks(skipped=skipped), skipped), maxlen=0)
     except UnreadableError as error:
-        if isinstance(error.__cause__, AlteredError):
+        if isinstance(error, AlteredError):
             raise
 
 
 def unaltered(
     source: RecordSource, chunks: Iterator[RecordChunk], skipped: frozenset[str]
 ) -> Iterator[RecordChunk]:
-    """Check all chunks of a source as they pass. Raises ValueError after the last one."""
+    """Check all chunks of a source as they pass. Raises `AlteredError` after the last one."""
     return _checked(source, chunks, skipped) if _needs_check(source) else chunks
 
 
@@ -80,17 +84,14 @@ def _checked(
         return
     if ticks < int(metadata["ticks"]):
         if source.whole:
-            raise AlteredError(
-                f"it has only {ticks} of its {metadata['ticks']} ticks; use the original, or let"
-                " decmesh recover save this part"
-            )
+            fix = "use the original, or let decmesh recover save this part"
+            raise AlteredError(source, f"it has only {ticks} of its {metadata['ticks']} ticks", fix)
         return
     recorded = msgspec.json.decode(metadata.get(COUNTS, "{}"), type=dict[str, dict[str, int]])
     read = (topics.items() for schema, topics in recorded.items() if schema not in skipped)
     for topic, count in chain.from_iterable(read):
         if counts[topic] != count:
-            raise AlteredError(
-                f"it has {counts[topic]} instead of {count} messages on {topic}; use the original"
-            )
+            problem = f"it has {counts[topic]} instead of {count} messages on {topic}"
+            raise AlteredError(source, problem)
     if digest.finish() != metadata[HASH]:
-        raise AlteredError("its messages were reordered, removed or changed; use the original")
+        raise AlteredError(source, "its messages were reordered, removed or changed")
