@@ -9,20 +9,12 @@ from decmesh.check.trial_run import TICK_MIN_S
 from decmesh.prediction.network.bus import is_overloaded
 from decmesh.prediction.stability import SidewaysStability, Stability, is_unstable
 from decmesh.progress import spinner
-from decmesh.recording.trajectory import Simulation
 from decmesh.scenario.two_legs.holders import ROTOR_SHARE_MIN, default_rotor_kg_m2
 from decmesh.scenario.user_code.inventory import CustomCode
 from decmesh.tuning.gains import KINDS, changed_gains
 from decmesh.tuning.sideways import SidewaysTest
 from decmesh.tuning.sideways_gains import body_gains, candidates
-from decmesh.verdict.repeats.custom_repeat import (
-    HUNG,
-    call_again,
-    is_in_script,
-    needs_no_copy,
-    trial_timeout_s,
-    with_note_printed,
-)
+from decmesh.verdict.repeats.custom_repeat import HUNG, call_in_copy
 from module_agent.assembly import SANDBOXED, CustomParts
 from protocol.robot.scenario import Scenario, ScenarioError
 
@@ -44,19 +36,8 @@ def with_sideways(
     if (hindrance := _hindrance(scenario, planar, may_execute=custom is not None)) is not None:
         return planar._replace(sideways=SidewaysStability(None, f"not analysed: {hindrance}"))
     parts = custom or SANDBOXED
-    test = partial(_tested, scenario, planar, apply, parts)
-    if needs_no_copy(scenario) or not is_in_script():
-        return with_note_printed(*call_again(test, scenario))
-
-    def starts_in_copy(_result: Stability | None) -> bool:
-        return not Simulation(scenario, parts).until(1).lost.faults
-
-    # A timeout moves the test to another process, which may enter the scratch copy.
-    result, note = call_again(
-        test, scenario, timeout_s=trial_timeout_s(scenario), counts=starts_in_copy
-    )
-    undecided = planar._replace(sideways=SidewaysStability(None, f"undecided: {HUNG}"))
-    return with_note_printed(result or undecided, note)
+    result = call_in_copy(partial(_tested, scenario, planar, apply, parts), scenario, parts)
+    return result or planar._replace(sideways=SidewaysStability(None, f"undecided: {HUNG}"))
 
 
 def _tested(scenario: Scenario, planar: Stability, apply: Apply, custom: CustomParts) -> Stability:

@@ -47,6 +47,7 @@ from decmesh.scenario.user_code.inventory import CustomCode
 from decmesh.scenario.user_code.named_paths import programs
 from decmesh.verdict.repeats.repeatability import NOISE_REPEATS_MAX
 from decmesh.verdict.rules.durations import SETTLING_S
+from module_agent.assembly import SANDBOXED, CustomParts
 from protocol.process.line_process import START_FOLDER
 from protocol.process.os_errors import IN_ENTRY_POINT
 from protocol.process.runner_files import PROTECTS_C_FILES
@@ -124,7 +125,7 @@ def _call_in_folder[Result](
 ) -> tuple[Result | None, str | None]:
     if START_FOLDER.get() is not None:  # An outer call has chosen the folder.
         return call_in_scratch_folder(work, timeout_s)
-    must_stay = timeout_s is None and is_in_script()
+    must_stay = timeout_s is None and _is_in_script()
     if must_stay or located is None or folder is Folder.REAL_WITHOUT_BACKUP:
         with _REAL_FOLDER_LOCK, without_mirror():
             return call_in_scratch_folder(work, timeout_s)
@@ -152,7 +153,23 @@ def repeated[Result](work: Callable[[], Result], located: Scenario | None) -> Re
     return call_again(work, located, folder=folder)[0]
 
 
-def is_in_script() -> bool:
+def call_in_copy[Result](
+    work: Callable[[], Result], located: Scenario, custom: CustomParts
+) -> Result | None:
+    """Return the result of long work, which gets a scratch copy even in a user's script.
+
+    A script's process enters no copy (rule 4), so another process does the work. Only then is the
+    work silent, and gives None if it hangs or exits. `custom` builds the code that it runs.
+    """
+    if needs_no_copy(located) or not _is_in_script():
+        return with_note_printed(*call_again(work, located))
+    timeout_s = trial_timeout_s(located)
+    return with_note_printed(
+        *call_again(work, located, timeout_s=timeout_s, counts=lambda _: _starts(located, custom))
+    )
+
+
+def _is_in_script() -> bool:
     """Return whether this process is that of a user's script, which enters no scratch copy."""
     return not (IN_ENTRY_POINT.is_set() or is_worker())
 
@@ -219,10 +236,11 @@ def _if_counted[Result](
 
 
 def _starts_in_copy(located: Scenario) -> bool:
-    def starts() -> bool:
-        return not simulated_again(lengthened(located, 1)).lost.faults
+    return bool(call_in_scratch_folder(lambda: _starts(located, SANDBOXED), TIMEOUT_S_MIN)[0])
 
-    return bool(call_in_scratch_folder(starts, TIMEOUT_S_MIN)[0])
+
+def _starts(located: Scenario, custom: CustomParts) -> bool:
+    return not simulated_again(lengthened(located, 1), custom).lost.faults
 
 
 def _can_use_copy(located: Scenario) -> bool:
