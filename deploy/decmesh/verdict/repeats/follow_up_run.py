@@ -150,9 +150,9 @@ class _Repeats:
         finished: Simulation | None,
         on_stage: Callable[[RunMetrics], None],
     ) -> FollowUp:
-        plan, without_faults = self.plan, cache(self._without_faults)
+        run, plan, without_faults = self.metrics.trajectory, self.plan, cache(self._without_faults)
         try:
-            if plan.repeats_elections and _starts_afresh(self.metrics.trajectory.scenario):
+            if plan.repeats_elections and _starts_afresh(run.scenario):
                 # Each repeat of such code may rewrite its log. The follow-up goes last, so that the
                 # log ends up with the run's own ticks. An error is ignored here, because it would
                 # hide a fall in the first stage. It is raised again below if the result is needed.
@@ -165,7 +165,7 @@ class _Repeats:
                 on_stage(longer := RunMetrics(repeat(end)))
                 return longer
 
-            if plan.ticks > longest_test_ticks(self.metrics.trajectory.scenario):
+            if plan.ticks > longest_test_ticks(run.scenario):
                 expect_ticks(plan.ticks)
             observe(longer_run(plan.ticks).trajectory)
             found = _judged(self.metrics, longer_run(plan.ticks), plan, self.custom)
@@ -174,7 +174,8 @@ class _Repeats:
             if plan.repeats_elections:
                 found = replace(found, without_faults=without_faults())
             if plan.repeats_links:
-                found = replace(found, without_events=self._without_events())
+                failures = failures_without_events(run, self.facts, self.custom, self.launched)
+                found = replace(found, without_events=failures)
             return self._later_stages(found, longer_run)
         except OBSTACLES as error:
             return _obstructed(error)
@@ -203,10 +204,6 @@ class _Repeats:
             self.custom,
             is_predicted=self.metrics.has_unprovoked_election_failures,
         )
-
-    def _without_events(self) -> tuple[RunWarning, ...]:
-        run = self.metrics.trajectory
-        return failures_without_events(run, self.facts, self.custom, self.launched)
 
     def _later_stages(self, found: FollowUp, longer_run: Callable[[int], RunMetrics]) -> FollowUp:
         metrics, run = self.metrics, self.metrics.trajectory

@@ -27,7 +27,7 @@ from decmesh.metrics.network.lasting_links import lasting_links, with_only_links
 from decmesh.metrics.network.poor_links import MORE_ROUNDS
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.repeats import repeat_simulation
-from decmesh.recording.schedule import schedule_of
+from decmesh.recording.schedule import scheduled_commands
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.lengthening import lengthened
 from decmesh.tabular.confidence import is_most
@@ -91,7 +91,7 @@ def links_reasons(metrics: RunMetrics, failures: tuple[RunWarning, ...] | None) 
     """Judge a run that needs the repeat by its `failures`, which are None if it got none."""
     if failures is not None:
         return [Reason.of(each)._replace(category=Category.FAULTY_ELECTIONS) for each in failures]
-    # Without a repeat, doubt needs the confidence of `poor_links`: 4 of 5 failures can be chance.
+    # Without a repeat, doubt needs the confidence of `poor_links`: 4 of 5 failures can be random.
     legs = (leg for _, leg in named_legs(metrics))
     doubted = (leg for leg in legs if is_most(leg.failed_elections, leg.election_count))
     return [] if all(map(_shows_sound_links, doubted)) else [UNDECIDED]
@@ -127,7 +127,7 @@ def _shows_sound_links(leg: RunMetrics) -> bool:
 def _event_ticks(run: Trajectory) -> list[int]:
     """Return the ticks of the commands that a run executed, except for the steps of its traces."""
     traces = fault_history(run).links.traces
-    commands = schedule_of(run.events, run.scenario, run.end_tick).commands
+    commands = scheduled_commands(run.events, run.scenario)
     return [tick for tick, command in commands if not traces.is_step(tick, command)]
 
 
