@@ -52,7 +52,7 @@ def upgrade_judging(judging: object, warnings: Warnings) -> object:
 def _stated_keys(follow_up: dict[str, Any]) -> Iterator[tuple[str, object]]:
     """Yield the keys that the obstacle and the notes state in words."""
     if isinstance(obstacle := follow_up.get("obstacle"), str):
-        if obstacle == _UNREPEATED:  # A failed repeat can begin with it, but is of no kind.
+        if obstacle == _UNREPEATED:  # Other obstacles can begin with the same words.
             yield "obstacle_kind", "unrepeated"
         for beginning, kind in _OBSTACLE_KINDS.items():
             if obstacle.startswith(beginning):

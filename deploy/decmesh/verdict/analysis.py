@@ -7,6 +7,7 @@ Reading a result can start a simulation, through `verdict.repeats`:
 
 - The verdict, the warnings, the requirements and the summary need the follow-up, if the policy
   allows one. `RunAnalysis(run)` without a policy simulates none.
+- The verdict on built-in boards gets its `links_repeat` under any policy, unless that is stored.
 - `measure` simulates only for `REPEATED_FORMULAS`, and for chatter that may still fade.
 - `required_value` also starts the follow-up for a wait for a leader that outlasts the run.
 """

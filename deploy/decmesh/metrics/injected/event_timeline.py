@@ -1,8 +1,7 @@
 """The events of a run, as spans in the lanes of a timeline and as a list.
 
-Link faults are derived from the recorded commands, and board states and absences from the recorded
-torque frames. Only the initial conditions are taken from the scenario. Spans are for display:
-checks read the fault log.
+Faults and boots come from the fault history, and board states and absences from the recorded torque
+frames. Spans are for display: checks read the fault log.
 """
 
 from collections.abc import Iterable, Iterator
@@ -155,10 +154,8 @@ def _sample_kind(sample: LinkInterval) -> SpanKind | None:
 
 def _link_spans(run: Trajectory) -> Iterator[Span]:
     """Yield the requested link faults."""
-    parameters = [(each.fault, each.parameters) for each in faulty_links(run)]
-    kinds = {fault: _link_kind(link) for fault, link in parameters}
-    for fault, parts in merged_faults(run, (fault for fault, _ in parameters), same_end=True):
-        span, kind = _span(fault), kinds[parts[0]]
+    for fault, _ in merged_faults(run, (each.fault for each in faulty_links(run)), same_end=True):
+        span, kind = _span(fault), _link_kind(fault.link or PERFECT)
         yield span if kind is None or fault.stops_frames else span._replace(kind=kind)
 
 

@@ -81,7 +81,9 @@ class _ActiveFaults:
     def _end(self, key: _Key) -> dict[_Key, bool]:
         self._protected.discard(key)
         resumed: list[_Key] = []
-        if key in self._holding:  # It has interrupted all since the previous one that holds.
+        if key in self._holding:
+            # It has interrupted the faults that began between it and the previous one that holds.
+            # Each of those resumes, unless a later one is milder.
             place = self._holding.index(key)
             first = self._plain.index(self._holding[place - 1]) + 1 if place else 0
             mildest = self._holding[place + 1][0] if key != self._holding[-1] else inf
@@ -104,7 +106,7 @@ class RequestedLinks:
         self.outages: list[LinkInterval] = []
         """Each series of samples that lose all frames."""
         self._stack = LinkStack(adjacency)
-        """It gets no step of a trace."""
+        """The faults alone, without the steps of traces."""
         self._faults = {pair: list[LinkInterval]() for pair in all_pairs(adjacency)}
         self._states = {pair: [(0, PERFECT)] for pair in self._faults}
         self._active = defaultdict[tuple[Pair, str], _ActiveFaults](_ActiveFaults)

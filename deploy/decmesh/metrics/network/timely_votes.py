@@ -49,7 +49,8 @@ class TimelyVotes:
         if (vote_round := election.active_protocol.vote_round(election.rounds)) is None:
             return self.members.issubset(self.informed)
         vote_tick = self._first_tick + vote_round
-        last_tick = self.latch_tick if election.has_own_timers else vote_tick  # They open later.
+        # A board with its own timer can begin the election late, and so can also vote late.
+        last_tick = self.latch_tick if election.has_own_timers else vote_tick
         voters = set(range(len(self._scenario.joints))) - self._scenario.sockets
         votes = sum(
             self.most_urgent in self.flood(board, max(tick, vote_tick), {})

@@ -24,7 +24,7 @@ class Repeater:
     """Makes each repeat as it is asked for. A script's run needs more; see `api.repeats`."""
 
     follows = True
-    """False if the caller has turned the follow-up off, although no stored fact says so."""
+    """False for a script's run with `follow_up=False`, which has no stored `StoredJudging`."""
 
     def __init__(
         self,
