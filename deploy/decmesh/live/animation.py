@@ -24,9 +24,7 @@ from decmesh.live.rendering.biped_picture import SIZE_PX, BipedPicture
 from decmesh.live.rendering.opengl import OpenGlRenderer
 from decmesh.live.rendering.simple_shapes import simple_shapes
 from decmesh.live.view import STATES, BoardView, LinkView, PointM, RobotView
-from decmesh.plots.decimation import (
-    min_max,
-)
+from decmesh.plots.decimation import min_max
 from decmesh.plots.drawing import (
     INK,
     PALE,

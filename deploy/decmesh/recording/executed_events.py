@@ -3,10 +3,7 @@
 from collections import defaultdict, deque
 from collections.abc import Sequence
 
-from protocol.robot.events import (
-    Event,
-    SensorFault,
-)
+from protocol.robot.events import Event, SensorFault
 from protocol.robot.scenario import Scenario, ScenarioEvent
 
 

@@ -54,10 +54,7 @@ from decmesh.verdict.records.kinds import CATEGORIES, RunWarning, WarningKind
 from decmesh.verdict.records.requirement_result import RequirementResult
 from decmesh.verdict.repeats.election_repeat import needs_repeat, with_repeat
 from decmesh.verdict.repeats.faded_chatter import without_chatter
-from decmesh.verdict.repeats.links_repeat import (
-    links_reasons,
-    needs_links_repeat,
-)
+from decmesh.verdict.repeats.links_repeat import links_reasons, needs_links_repeat
 from decmesh.verdict.repeats.repeated_measures import REPEATED_FORMULAS
 from decmesh.verdict.repeats.repeater import AT_ONCE, Repeater
 from decmesh.verdict.rules.caveats import run_caveats

@@ -14,14 +14,7 @@ from typing import NamedTuple
 
 from decmesh.metrics.injected.intervals import NEVER, Interval
 from decmesh.metrics.injected.unplugs import Timeline, abandoned_unplugs
-from protocol.robot.events import (
-    Admission,
-    AnyDeparture,
-    Event,
-    Plug,
-    Unplug,
-    is_initial_admission,
-)
+from protocol.robot.events import Admission, AnyDeparture, Event, Plug, Unplug, is_initial_admission
 from protocol.robot.modules import Attach, ModuleRejection
 from protocol.robot.scenario import Scenario
 

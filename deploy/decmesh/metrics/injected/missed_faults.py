@@ -22,11 +22,7 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import parts
 from plant_server.session.record import COMPLETE
 from protocol.robot.body_changes import Refit
-from protocol.robot.events import (
-    LinkCommand,
-    ReferenceChange,
-    applies_to,
-)
+from protocol.robot.events import LinkCommand, ReferenceChange, applies_to
 from protocol.robot.structure import all_pairs
 
 

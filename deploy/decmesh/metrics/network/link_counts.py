@@ -10,13 +10,8 @@ import numpy as np
 
 from decmesh.recording.arrays import LinkHistory, Recording
 from decmesh.recording.delivery_status import DeliveryStatus
-from decmesh.tabular.column_statistics import (
-    integer_sum,
-)
-from decmesh.tabular.columns import (
-    Floats,
-    blocks,
-)
+from decmesh.tabular.column_statistics import integer_sum
+from decmesh.tabular.columns import Floats, blocks
 
 SENT_STATUSES = (
     DeliveryStatus.HEARD,

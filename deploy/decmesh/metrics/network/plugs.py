@@ -19,12 +19,7 @@ from decmesh.metrics.network.recovery_parts import RecoveryParts
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import BLOCK_ROWS, take
-from protocol.robot.events import (
-    Admission,
-    PartCommand,
-    Plug,
-    Unplug,
-)
+from protocol.robot.events import Admission, PartCommand, Plug, Unplug
 from protocol.robot.modules import Attach, ModuleRejection, decode_module
 from protocol.robot.states import DRIVING
 

@@ -35,10 +35,7 @@ from decmesh.isolation.fresh_process import BoundToProcessError
 from decmesh.isolation.installed_projects import is_installed, may_install
 from decmesh.isolation.real_folder import NO_REPRODUCTION, in_real_folders, without_mirror
 from decmesh.isolation.run_outputs import changed_outputs, restored, sparing_opened_files
-from decmesh.isolation.scratch_folder import (
-    call_in_scratch_folder,
-    shared_scratch_folder,
-)
+from decmesh.isolation.scratch_folder import call_in_scratch_folder, shared_scratch_folder
 from decmesh.isolation.workers import is_worker, print_note
 from decmesh.recording.repeats import simulated_again
 from decmesh.recording.trajectory import Trajectory

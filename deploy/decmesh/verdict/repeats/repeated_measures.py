@@ -7,10 +7,7 @@ formulas below instead, so a run is repeated only if one of them is read.
 from functools import lru_cache
 
 from decmesh.metrics.injected.fault_free import without_faults
-from decmesh.metrics.measures.record import (
-    Formula,
-    Outcome,
-)
+from decmesh.metrics.measures.record import Formula, Outcome
 from decmesh.metrics.measures.table import NEEDS_REPEAT, bytes_per_election, rms_of_largest_deg
 from decmesh.metrics.posture.indices import samples
 from decmesh.metrics.run_metrics import RunMetrics

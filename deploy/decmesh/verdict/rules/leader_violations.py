@@ -16,13 +16,7 @@ from collections.abc import Iterable, Iterator
 from decmesh.metrics.injected.faults import CAUSES_MAX, Fault, FaultKind, fault_list
 from decmesh.metrics.measures.values import LONGEST_GAP, LONGEST_OVERLAP, legs_of
 from decmesh.metrics.network.leader_causes import Relation
-from decmesh.metrics.network.leader_count import (
-    Stretch,
-    Stretches,
-    leading,
-    longest_ms,
-    stretches,
-)
+from decmesh.metrics.network.leader_count import Stretch, Stretches, leading, longest_ms, stretches
 from decmesh.metrics.network.leader_text import boards_text, cause_text
 from decmesh.metrics.posture.indices import split_side
 from decmesh.metrics.run_metrics import RunMetrics
