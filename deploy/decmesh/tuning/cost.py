@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from decmesh.metrics.posture.foot_margin import sole_of
 from decmesh.prediction.loop.closed_loop import ClosedLoop, if_computable, unsupported
 from decmesh.prediction.loop.damping import growth_at_margin_per_s
 from decmesh.recording.trajectory import Simulation, Trajectory
@@ -27,16 +28,14 @@ from plant_server.session.record import COMPLETE
 from protocol.robot.event_properties import properties_of
 from protocol.robot.events import BoardFault
 from protocol.robot.gains import with_upright_gains
-from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.scenario import Scenario
-from protocol.robot.sole import plausible_sole
 
 FELL, UNSTABLE, INVALID = 1e4, 3e4, 1e5
 RATE_S = 0.25
 SOLE_SHARE = 0.8
 """Using more than this fraction of the sole is penalised, to leave a margin for disturbances."""
 PENALTY = 20.0
-"""Relative cost of using one more whole sole, of a missing gain margin, or of a lost posture."""
+"""Relative cost of a missing gain margin or a lost posture, and the weight of the sole's excess."""
 TRIAL_S, AFTER_EVENT_S, TRIAL_MAX_S = 6.0, 4.0, 30.0
 """A trial lasts until some time after the last event, within these limits."""
 STATES_MAX = 300
@@ -120,7 +119,8 @@ def run_cost(run: Trajectory, penalty: float = 1.0) -> float:
     analysis = RunAnalysis(run)
     if analysis.collapse:
         return _cost_of_fall(run, analysis.collapse.tick)
-    penalty += PENALTY * max(0.0, _sole_share(run) - SOLE_SHARE)
+    # A nearly unloaded foot needs many soles. The logarithm keeps such a run below `FELL`.
+    penalty += PENALTY * log1p(max(0.0, _sole_share(analysis) - SOLE_SHARE))
     penalty += PENALTY * any(posture_warnings(analysis))
     cost = penalty * _deviation_deg(run)
     return min(cost, FELL) if isfinite(cost) else FELL
@@ -157,10 +157,7 @@ def _deviation_deg(run: Trajectory) -> float:
     return float(np.degrees((deviations.sum(axis=1) * weights).sum() / weights.sum()))
 
 
-def _sole_share(run: Trajectory) -> float:
-    """Return the largest fraction of the sole that the ankle torque needs at the static weight."""
-    boards = run.scenario.boards
-    sole = boards[0].foot or plausible_sole(boards)
-    weight_n = GRAVITY_M_S2 * sum(board.link.mass_kg for board in boards)
-    pressure_m = -run.torques_nm[:, 0] / weight_n
-    return float(max(pressure_m.max() / sole.ahead_m, -pressure_m.min() / sole.behind_m))
+def _sole_share(analysis: RunAnalysis) -> float:
+    """Return the largest fraction of the sole that the verdict's centre of pressure needs."""
+    sole, needed = sole_of(analysis.trajectory), analysis.sole_needed
+    return max(needed.ahead_m / sole.ahead_m, needed.behind_m / sole.behind_m)

@@ -2,18 +2,19 @@
 
 import re
 from functools import partial
-from math import log2
+from math import inf, log2
 
 import pytest
 
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.reading import read_scenario, tree_of
-from decmesh.tuning import parts_verdicts
+from decmesh.tuning import cost, parts_verdicts
 from decmesh.tuning.cost import FELL, UNSTABLE, Evaluation, evaluate, run_cost, simulate
 from decmesh.tuning.gains import KINDS, scenario_with, tree_with, tunable_gains
 from decmesh.tuning.search import Search
 from decmesh.tuning.standing import Verification
 from decmesh.tuning.tune import _fault_notes, tune_gains
+from decmesh.verdict.analysis import RunAnalysis
 from tests.decmesh.standing import verify_standing
 
 DRIFTING = [
@@ -42,6 +43,17 @@ def test_the_cost_ranks_standing_then_falling_then_unstable():
 
     assert 0 < pushed(1) < pushed(100) < FELL < pushed(2000) < pushed(4000) < UNSTABLE
     assert UNSTABLE < damped(200) < damped(400)
+
+
+@pytest.mark.parametrize(("name", "is_exceeded"), [("one-way", False), ("short-foot", True)])
+def test_the_sole_penalty_agrees_with_the_verdict(name, is_exceeded, monkeypatch):
+    """Single ticks of the motor's torque would give 97 % and 99 % of the sole."""
+    run = simulate(load(name), 5.0)
+    assert ("sole-exceeded" in {each.kind for each in RunAnalysis(run).verdicts}) == is_exceeded
+    monkeypatch.setattr(cost, "SOLE_SHARE", inf)
+    without_penalty = run_cost(run)
+    monkeypatch.setattr(cost, "SOLE_SHARE", 1.0 if is_exceeded else 0.9)
+    assert (run_cost(run) > without_penalty) == is_exceeded
 
 
 def test_the_cost_follows_a_changed_reference():
