@@ -11,7 +11,6 @@ runs, include a fall, lack an outage or are lower bounds have the same marks as 
 """
 
 from collections.abc import Sequence
-from dataclasses import replace
 from functools import cache, partial
 from math import ceil, inf, isfinite, isnan, nan
 from statistics import fmean, median
@@ -60,8 +59,6 @@ X_LABELS_IN = 0.2
 """The part of `PANEL_IN` for a line of tick labels and a line of the axis label."""
 ROW_PANELS_MAX = 3
 """More measures than this are arranged in two columns."""
-CATEGORY_WIDTH = 0.6
-"""The series share this part of the distance between two categories."""
 SPAN_MIN = 0.3
 """Without intervals, an axis spans at least this part of its largest value."""
 FRACTION_MARGIN = 0.05
@@ -163,28 +160,25 @@ def _line_figure(
     x, *others = sorted(scales, key=lambda scale: (-len(scale.values), not scale.is_ordered))
     series = others[0] if others else None
     count = len(series.values) if series else 1
-    columns = len(measured) if len(measured) <= ROW_PANELS_MAX else 2
-    figure, panels = panel_grid(ceil(len(measured) / columns), columns)
-    for axes, name in zip(panels, measured, strict=False):
+    figure, panels, panel_in = measure_panels(len(measured))
+    for axes, name in zip(panels, measured, strict=True):
         for order, value in enumerate(series.values if series else [None]):
             line_rows = [row for row in rows if series is None or row[series.key] == value]
             line_rows.sort(key=lambda row: x.at(row[x.key]))
             line_style = style_of_line(order, count, joined=x.is_ordered)
             label = series.text(value) if series and _has_label(order, series) else None
-            shifted = replace(x, shift=CATEGORY_WIDTH * ((order + 0.5) / count - 0.5))
+            shifted = x.for_series(order, count)
             if measure_of(name).kind is Kind.FALL:
                 # Fall rates often coincide, at 0 or 100 %.
                 line_style["markersize"] = nested_marker_size(order, count)
                 _fall_line(axes, shifted, line_rows, label=label, **line_style)
             else:
                 _line(axes, shifted, line_rows, name, label=label, **line_style)
-        x.label(axes, WIDTH_IN / columns - Y_AXIS_IN)
+        x.label(axes, panel_in)
         if not has_bars and measure_label(name).unit != PERCENT:
             _limit_zoom(axes)
         _scale_values(axes, rows, name)
         _label_values(axes, name)
-    for axes in panels[len(measured) :]:
-        axes.remove()
     if series:
         add_series_legend(figure, series.title)
     return figure
@@ -308,7 +302,7 @@ def _scatter_figure(
 ) -> Figure:
     """Draw a row of panels per measure and a column per key, with the means of `averaged`."""
     shown = scales[:COLUMNS_MAX]
-    figure, panels = panel_grid(len(measured), len(shown))
+    figure, panels = _panels(len(measured), len(shown))
     means_of = cache(partial(_point_means, averaged))
     for i, axes in enumerate(panels):
         name, x = measured[i // len(shown)], shown[i % len(shown)]
@@ -415,8 +409,16 @@ def _mark_notes(figure: Figure) -> str:
     return f"Marks: {'; '.join(notes)}." if notes else ""
 
 
-def panel_grid(rows: int, columns: int) -> tuple[Figure, list[Axes]]:
-    """Return a figure and its panels, row by row."""
+def measure_panels(count: int) -> tuple[Figure, list[Axes], float]:
+    """Return a figure, its panel for each measure, and the width of one in inches."""
+    columns = count if count <= ROW_PANELS_MAX else 2
+    figure, panels = _panels(ceil(count / columns), columns)
+    for axes in panels[count:]:
+        axes.remove()
+    return figure, panels[:count], WIDTH_IN / columns - Y_AXIS_IN
+
+
+def _panels(rows: int, columns: int) -> tuple[Figure, list[Axes]]:
     size = WIDTH_IN, PANEL_IN * rows
     figure = Figure(figsize=size, dpi=DOTS_PER_INCH, layout="constrained")
     return figure, list(figure.subplots(rows, columns, squeeze=False).ravel())

@@ -21,7 +21,10 @@ REPEAT = "repeat"
 
 
 class SharedRuns:
-    """Passes the result of one run on to the other seeds of its point. Runs have numbers."""
+    """Passes the result of a point's first seed on to its other seeds.
+
+    A run's `number` is its place in the grid. `keep` receives each run when its result is known.
+    """
 
     def __init__(self, keep: Callable[[int, dict[str, Any], Scenario], None]) -> None:
         self._keep = keep

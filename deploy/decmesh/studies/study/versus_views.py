@@ -1,9 +1,7 @@
 """The table and the figure of the differences from a baseline."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from itertools import groupby
-from math import ceil
 from operator import attrgetter
 from typing import Any
 
@@ -13,21 +11,18 @@ from rich.table import Table
 
 from decmesh.plots.axis_labels import PERCENT, AxisLabel, measure_label
 from decmesh.plots.drawing import INK, draw_range, labelled_rows, nested_marker_size
-from decmesh.plots.figures import STYLE, WIDTH_IN
+from decmesh.plots.figures import STYLE
 from decmesh.plots.text_size import folded
 from decmesh.studies.fall_rate_figure import mark_point
 from decmesh.studies.figure_files import set_caption
 from decmesh.studies.study.design import Versus
 from decmesh.studies.study.figure import (
-    CATEGORY_WIDTH,
     LABELS_MAX,
-    ROW_PANELS_MAX,
-    Y_AXIS_IN,
     Y_LABEL_IN,
     add_series_legend,
     grow_for_x_labels,
     key_scale,
-    panel_grid,
+    measure_panels,
     style_of_line,
 )
 from decmesh.studies.study.intervals import PASSED
@@ -129,8 +124,7 @@ def versus_drawing(versus: Versus, found: Sequence[Difference], scenario: str) -
     others = [key_scale(points, other, []) for other in keys if other not in (key, *x.joined)]
     labels = [", ".join(scale.text(point[scale.key]) for scale in others) for point in points]
     series, names = [*dict.fromkeys(labels)], [*dict.fromkeys(each.measure for each in found)]
-    columns = len(names) if len(names) <= ROW_PANELS_MAX else 2
-    figure, panels = panel_grid(ceil(len(names) / columns), columns)
+    figure, panels, panel_in = measure_panels(len(names))
     styles: list[dict[str, Any]] = [
         style_of_line(order, len(series), joined=False)
         | {"markersize": nested_marker_size(order, len(series))}
@@ -138,15 +132,13 @@ def versus_drawing(versus: Versus, found: Sequence[Difference], scenario: str) -
     ]
     for each, label in zip(found, labels, strict=True):
         order = series.index(label)
-        shifted = replace(x, shift=CATEGORY_WIDTH * ((order + 0.5) / len(series) - 0.5))
-        _draw(panels[names.index(each.measure)], shifted.at(each.values[key]), each, styles[order])
-    for axes, name in zip(panels, names, strict=False):
+        place = x.for_series(order, len(series)).at(each.values[key])
+        _draw(panels[names.index(each.measure)], place, each, styles[order])
+    for axes, name in zip(panels, names, strict=True):
         axes.axhline(0.0, color=INK, linewidth=0.6, zorder=1)
-        x.label(axes, WIDTH_IN / columns - Y_AXIS_IN)
+        x.label(axes, panel_in)
         _label(name).format_ticks(axes.yaxis)
         axes.set_ylabel(folded(f"Δ {_label(name)}", STYLE["axes.labelsize"], Y_LABEL_IN))
-    for axes in panels[len(names) :]:
-        axes.remove()
     if others:
         for order in labelled_rows(len(series), LABELS_MAX):
             panels[0].plot([], [], label=series[order], **styles[order])
