@@ -23,12 +23,7 @@ from decmesh.check.overrides import (
     merged,
     stiffness_overrides,
 )
-from decmesh.check.rotor_advice import (
-    BODY_SWAY,
-    FULL_GRAVITY,
-    body_sway_dampings,
-    rotor_overrides,
-)
+from decmesh.check.rotor_advice import BODY_SWAY, FULL_GRAVITY, body_sway_dampings, rotor_overrides
 from decmesh.prediction.agreement import agreement
 from decmesh.prediction.loop.closed_loop import ClosedLoop, if_computable, unsupported
 from decmesh.prediction.loop.frequency_response import stable
@@ -41,12 +36,7 @@ from decmesh.prediction.network.bus import (
 )
 from decmesh.prediction.network.planar_robots import BOTH_LEGS, fault_free_robots, planar_robot
 from decmesh.prediction.redundancy import redundancy
-from decmesh.prediction.stability import (
-    Bounds,
-    Stability,
-    is_unstable,
-    stability,
-)
+from decmesh.prediction.stability import Bounds, Stability, is_unstable, stability
 from protocol.robot.gains import upright_gains, with_upright_gains
 from protocol.robot.scenario import Scenario, ScenarioError
 

@@ -4,10 +4,7 @@ from enum import StrEnum
 
 from decmesh.prediction.network.bus import is_overloaded
 from decmesh.prediction.network.rounds import must_fail
-from decmesh.prediction.stability import (
-    Stability,
-    is_by_trial,
-)
+from decmesh.prediction.stability import Stability, is_by_trial
 from decmesh.scenario.bus_forecast import fits_without_backfill
 from protocol.robot.scenario import Scenario
 

@@ -59,15 +59,16 @@ def event_tables(
     """Yield a table for each command. A fault and its end become one, with `duration_s`."""
     context, tick_s = event_context_of(scenario), scenario.run.tick_s
     ends, merged = _end_indices(schedule, scenario), set()
-    turns = [*execution_ticks(tick for tick, _ in schedule)]
+    executed_ticks = [*execution_ticks(tick for tick, _ in schedule)]
     for index, (tick, command) in enumerate(schedule):
         if index in merged:
             continue
         time_key: Table = {"at_s": duration(tick, tick_s)}
         table = time_key | _usual_keys(command, scenario)
         end = schedule[ends[index]] if index in ends else None
-        # A duration would move the end of a start that waits. After the run, that does no harm.
-        if end and (turns[index] == tick or end[0] >= scenario.run.ticks):
+        # If a start waits in the plant's queue, `duration_s` can postpone its end as well. That
+        # changes the motion, unless the end lies after the run anyway.
+        if end and (executed_ticks[index] == tick or end[0] >= scenario.run.ticks):
             timed = table | {"duration_s": duration(end[0] - tick, tick_s)}
             if _resolves_to(timed, [(tick, command), end], scenario, context):
                 merged.add(ends[index])

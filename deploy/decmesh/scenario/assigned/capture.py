@@ -252,6 +252,7 @@ class AssignedValues:
         texts = [baseline.get(address, absent) for baseline in baselines]
         texts.append(DataFingerprint(self._values.get(address), address[0]).text)
         parts = zip_longest(*map(str.splitlines, texts))
+        # The script has set a part if two fresh imports agree on it, and its own value differs.
         if any(first == second != present for first, second, present in parts):
             self.lacking[address] = _message(address, reason)
         else:
