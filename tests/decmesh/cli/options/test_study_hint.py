@@ -18,8 +18,8 @@ def test_a_scenario_gets_the_command_of_a_study(options, robot, tmp_path):
     assert f"decmesh study {robot} --vary link.loss=" in result.stderr
 
 
-@pytest.mark.parametrize("graph", ["chain", "paper"])
-def test_a_graph_with_the_name_of_a_scenario_keeps_its_error(graph, tmp_path):
+@pytest.mark.parametrize("graph", ["line", "paper"])
+def test_a_valid_graph_keeps_the_error_of_another_option(graph, tmp_path):
     (tmp_path / "paper").write_text("a b\nb c\n", "utf-8")
     result = decmesh("measure", "consensus", "--graph", graph, "--loss", "abc", cwd=tmp_path)
     assert result.returncode == ExitCode.BAD_INPUT
