@@ -1,3 +1,3 @@
 """The version of decmesh. It is defined here because deployed hosts have no package metadata."""
 
-RELEASE = "0.19.0"
+RELEASE = "0.20.0"
