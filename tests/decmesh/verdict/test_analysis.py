@@ -23,7 +23,8 @@ from tests.decmesh import recordings
 SHORT = "run.duration_s=0.3"
 LATE_CUT = 'event=[{at_s=0.19, do="cut", link="knee-hip", duration_s=0.15}]'
 """It fails the last election of a short run, so that the next leader comes after the end."""
-HELPERS = {"spread", "matching_rows", "parts", "blocks", "NamedTuple"}
+HELPERS = {"spread", "matching_rows", "parts", "blocks", "NamedTuple", "sole_of"}
+"""These compute no result of a run. `sole_of` only reads its scenario."""
 COMPUTATIONS = {
     function.__code__: name
     for name, function in vars(run_metrics).items()
