@@ -22,8 +22,13 @@ IDLE = [
     "tests/system/security/test_threats.py",
 ]
 """These mostly wait for real timeouts. They run beside the others, and block no worker."""
-LONG_SUFFIX = "_accuracy.py"
-"""The comparisons with long runs are left to the release, even in a folder of `EVERY_COMMIT`."""
+LONG_SUFFIXES = (
+    "_accuracy.py",
+    "/test_failed_repeat.py",
+    "/test_repeat_order.py",
+    "/test_unanimous_rules.py",
+)
+"""These long files are left to the release, even in a folder of `EVERY_COMMIT`."""
 RELEASE = {
     "1": ["tests/decmesh/generated_tests"],
     "2": ["tests/system", "tests/module_agent", "tests/docs", "tests/compatibility"],
@@ -45,7 +50,7 @@ def part_of(name):
     """Return the part of a test, or that of a file's tests that are not listed singly."""
     if is_within(name, IDLE):
         return "idle"
-    if is_within(name, EVERY_COMMIT) and not name.partition("::")[0].endswith(LONG_SUFFIX):
+    if is_within(name, EVERY_COMMIT) and not name.partition("::")[0].endswith(LONG_SUFFIXES):
         return "plain"
     return next(part for part, folders in RELEASE.items() if is_within(name, folders))
 
