@@ -103,7 +103,9 @@ def test_documented_settings_are_valid(tmp_path: Path) -> None:
     of_traces = {s for s in settings if s.startswith(("link.trace", "network.ready_ms"))}
     coarse = {s for s in settings if s.startswith("run.tick_ms")}  # It excludes times of 1 ms.
     load("paper", sorted(coarse))
-    settings -= coarse
+    of_a_push = {s for s in settings if s.startswith("event.")}  # `paper` has no events.
+    load("short-foot", sorted(of_a_push))
+    settings -= coarse | of_a_push
     load("paper", sorted(settings - of_two_legs - of_realtime - of_step_boards - of_traces))
     (tmp_path / "link.csv").write_text("time_s,PingTime\n0,900", encoding="utf-8")
     of_traces = {s.replace("wifi.txt", str(tmp_path / "link.csv")) for s in of_traces}
