@@ -95,6 +95,7 @@ def test_a_class_that_workers_cannot_import_is_rejected_by_name(folder: Path) ->
     [
         ("scenario.json", {}, decmesh.ScenarioError, "scenario.json: .*resolved"),
         ("paper", {"require": "fel == 0"}, decmesh.ScenarioError, "'fell'"),
+        ("paper", {"require": "x"}, decmesh.ScenarioError, "^setting require.0: 'x'"),
         ("paper", {"allow": "fal"}, decmesh.FailedError, "'fall'"),
         ("paper", {"runs": 3}, decmesh.FailedError, "3 runs.* runs=30$"),
         ("paper", {"runs": 40.5}, decmesh.FailedError, "^runs must be a whole number"),
