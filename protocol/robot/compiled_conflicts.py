@@ -38,4 +38,4 @@ def compiled_conflicts(board: BoardSettings, rig: RigSettings) -> Iterator[str]:
     for name, (is_set, fix) in built_in_servo.items():
         if is_set:
             yield f"{key}.{name}: configures the built-in servo, which {law} replaces; {fix}"
-    yield from (f"{key}.params: {problem}" for problem in step_param_problems(board.params))
+    yield from step_param_problems(board.joint, board.params)

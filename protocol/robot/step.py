@@ -41,18 +41,22 @@ class StepSpec(Struct, frozen=True, forbid_unknown_fields=True):
     """None for an ELF file, and for a single source without include folders and macros."""
 
 
-def step_param_problems(params: Mapping[str, object]) -> Iterator[str]:
-    """Yield the reasons why parameters do not fit into a `decmesh_config`."""
+def step_param_problems(joint: str, params: Mapping[str, object]) -> Iterator[str]:
+    """Yield why parameters do not fit into a `decmesh_config`, as `path: reason`."""
+    key = f"board.{joint}.params"
     if len(params) > STEP_PARAMS_MAX:
-        yield f"{len(params)} parameters exceed the limit of {STEP_PARAMS_MAX} for C code"
+        yield f"{key}: {len(params)} parameters exceed the limit of {STEP_PARAMS_MAX} for C code"
     for name, value in params.items():
         if len(name) > STEP_PARAM_NAME_MAX:
-            yield f"the name {name} is too long; use at most {STEP_PARAM_NAME_MAX} characters"
+            yield (
+                f"{key}.{name}: the name {name} is too long; use at most {STEP_PARAM_NAME_MAX}"
+                " characters"
+            )
         if not isinstance(value, int | float):
-            yield f"{name} = {value!r:.40} cannot be passed to C code; use a number"
+            yield f"{key}.{name}: {name} = {value!r:.40} cannot be passed to C code; use a number"
 
 
-def rounded_param_problems(params: Mapping[str, object]) -> Iterator[str]:
+def rounded_param_problems(joint: str, params: Mapping[str, object]) -> Iterator[str]:
     """Yield an error for each integer that `decmesh_param` would return with another value.
 
     This applies to new runs only: a replay must accept every recorded value.
@@ -60,7 +64,7 @@ def rounded_param_problems(params: Mapping[str, object]) -> Iterator[str]:
     for name, value in params.items():
         if isinstance(value, int) and (arrives := int(unpack("f", pack("f", value))[0])) != value:
             yield (
-                f"{name} = {value} would arrive as {arrives}, because the parameters of C code are"
-                f" 32-bit floats; split it into parts of at most {EXACT_INTEGER_MAX}, or write"
-                f" {value}.0 to accept the rounding"
+                f"board.{joint}.params.{name}: {name} = {value} would arrive as {arrives}, because"
+                " the parameters of C code are 32-bit floats; split it into parts of at most"
+                f" {EXACT_INTEGER_MAX}, or write {value}.0 to accept the rounding"
             )

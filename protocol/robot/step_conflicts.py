@@ -111,7 +111,7 @@ def _board_conflicts(rig: RigSettings, board: BoardSettings) -> Iterator[str]:
             f"{key}.clock.overrun_at_s": bool(board.clock.overrun_ticks),
         },
     )
-    yield from (f"{key}.params: {problem}" for problem in step_param_problems(board.params))
+    yield from step_param_problems(board.joint, board.params)
 
 
 def _built_in_settings(joint: str, differs: dict[str, bool]) -> Iterator[str]:

@@ -248,6 +248,12 @@ def test_an_integer_arrives_unchanged_or_is_rejected(project):
         checked_params({"ids": [1, 2**53 + 1]})
 
 
+@pytest.mark.parametrize(("name", "value"), [("id", 2**24 + 1), ("id", "'a'"), ("a" * 40, 1)])
+def test_an_invalid_parameter_is_attributed_to_its_setting(project, name, value):
+    with pytest.raises(ScenarioError, match=f"^--set board.knee.params.{name}: "):
+        load(str(project / "robot.toml"), [f"board.knee.params.{name}={value}"])
+
+
 def test_a_stored_scenario_with_a_rounded_integer_opens_but_starts_no_run(project):
     stored = canonical(load(str(project / "robot.toml"), ["board.knee.params.id=1234567"]))
     scenario = decode(stored.replace(b"1234567", b"16777217"))

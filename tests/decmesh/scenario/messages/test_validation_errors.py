@@ -193,3 +193,11 @@ def test_a_line_that_joins_the_last_table_gets_its_fix(tmp_path, line, fix):
 )
 def test_a_key_of_another_table_does_not_hide_the_fitting_one(setting, key):
     assert key in errors_of(setting)
+
+
+@pytest.mark.parametrize("setting", ["repeats=0", "repeats='a'", "threshold_rad=-1", "unknown=1"])
+def test_an_invalid_parameter_of_a_protocol_is_attributed_to_its_setting(tmp_path, setting):
+    file = tmp_path / "robot.toml"
+    file.write_text('extends = "paper"\nelection.protocol = "event-triggered"\n')
+    error = errors_of(f"election.params.{setting}", source=str(file))
+    assert error.startswith(f"--set election.params.{setting.partition('=')[0]}: event-triggered: ")
