@@ -20,6 +20,7 @@ from module_agent.assembly import build_board
 from module_agent.firmware import stalls
 from module_agent.firmware.board_in_c import C_AVAILABLE
 from module_agent.firmware.config import board_config
+from module_agent.firmware.links.link_history import LinkHistory
 from module_agent.firmware.timing import SPAN_NS_MAX
 from module_agent.process import lockstep
 from module_agent.process.native_ticks import tick_server
@@ -282,6 +283,21 @@ def test_no_timing_is_sent_or_kept_unless_the_plant_records() -> None:
         knee.run([TickInput(inputs, []) for inputs in recorded_input("paper")[1]])
     assert all(key != knee.timing_key for key, _ in knee.sent)
     assert not knee.loop.timing.is_full
+
+
+def test_ticks_stay_in_python_while_a_neighbour_may_be_spared() -> None:
+    """Only Python reads the roster, to resume the frames in the tick of a neighbour's return."""
+    knee, (first, *others) = ScriptedBoard("paper", 1, in_c=True), recorded_input("paper")[1]
+    knee.run([TickInput(first, [])])
+    knee.loop.membership.network.connections = SimpleNamespace(has_backlog=True)
+    with (
+        patch.object(LinkHistory, "has_frame_since", return_value=False),
+        patch.object(lockstep, "run_block") as run_block,
+    ):
+        knee.loop._find_silent_links(knee.board.next_tick)
+        knee.run([TickInput(inputs, []) for inputs in others])
+    run_block.assert_not_called()
+    assert len(knee.torques) == TICKS
 
 
 def test_a_missing_frame_is_reported_during_a_flood_on_its_link() -> None:
