@@ -101,6 +101,14 @@ def point_at(page, tick):
     page.browser.mouse("mouseMoved", *position(page, PLOT, tick / 1000), button="none")
 
 
+def show_wave(page):
+    """Show the signal for both recordings, and wait for its values. A hidden plot has none."""
+    eventually(lambda: page.count(".tl-signal") == 2)
+    # The first click ends the automatic choice of plots, whichever way it toggles.
+    page.each("[title='Show or hide: wave']", "(e.click(), e.ariaPressed == 'true' || e.click())")
+    eventually(lambda: sum(map(bool, page.texts(".tl-signal .tl-value"))) == 2)
+
+
 def test_playback_shows_the_exported_values_at_every_zoom(browser, folder):
     rows, source = exported(folder), recorded_source([folder])
     bus_loads = source.runs[0].run.bus.load  # The export has no such column.
@@ -152,7 +160,7 @@ def test_a_shorter_recording_has_no_values_after_its_end(browser, scenario, fold
     short = tmp_path / "short"
     decmesh("run", str(scenario), "--twin", "--no-follow-up", "--out", str(short), "--duration=0.2")
     with served_page(browser, recorded_source([short, folder])) as page:
-        page.wait_for(".tl-signal")
+        show_wave(page)
         seek(page, 210)
         page.wait_for(".tl-cursor", "0.21 s")
         texts = page.each(".tl", "[...e.querySelectorAll('.tl-value')].map((v) => v.textContent)")
