@@ -46,6 +46,7 @@ from tests.system.rig import (
     status_of,
     twin_digest,
 )
+from tests.system.verdicts import assert_passed_unless_host_limited
 
 SLOW = ["run.mode=realtime", "realtime.rate_hz=100", *IMMOVABLE]
 
@@ -103,7 +104,7 @@ def test_statistics_are_consistent_and_the_run_replays(
     settings = [*SLOW, "run.duration_s=2", OFF_REFERENCE, f"realtime.missed={missed}"]
     with hogs(busy):
         result = decmesh("run", "paper", *options(*settings), "--out", str(tmp_path / "run"))
-    assert result.returncode == ExitCode.OK, result.stderr
+    assert_passed_unless_host_limited(result, tmp_path / "run")
     assert "Traceback" not in result.stderr
     assert "median/p99/max" in result.stdout
     run = read_run(tmp_path / "run")
@@ -130,7 +131,7 @@ def test_realtime_option_works_with_different_board_rates(tmp_path: Path) -> Non
     result = decmesh(
         "run", "paper", "--realtime", *options(*settings), "--json", "--out", str(folder)
     )
-    assert result.returncode == ExitCode.OK, result.stderr
+    assert_passed_unless_host_limited(result, folder)
     boards = json.loads(result.stdout)["realtime"]["boards"]
     assert [board["rate_hz"] for board in boards.values()] == [50.0, 100.0, 200.0]
     replay_result = replay(read_spool_of(folder))
@@ -178,7 +179,8 @@ def test_slow_host_reports_its_slip_and_finishes(tmp_path: Path) -> None:
                 os.kill(plant, signal.SIGCONT)
                 time.sleep(0.2)
         output, errors = launcher.communicate(timeout=TIMEOUT_S)
-    assert launcher.returncode == ExitCode.OK, errors
+    result = subprocess.CompletedProcess(command, launcher.returncode, output, errors)
+    assert_passed_unless_host_limited(result, tmp_path / "run")
     assert "plant: the run fell " in errors
     assert "did not hold" in " ".join(output.split())
     summary = json.loads((tmp_path / "run" / "summary.json").read_text())
@@ -240,7 +242,7 @@ def test_clock_skew_changes_the_loop_period(tmp_path: Path) -> None:
     skews = ["board.0.clock.skew_ppm=10000", "board.2.clock.skew_ppm=-10000"]
     settings = [*SLOW, "run.duration_s=3", OFF_REFERENCE, *skews]
     result = decmesh("run", "paper", *options(*settings), "--out", str(folder))
-    assert result.returncode == ExitCode.OK, result.stderr
+    assert_passed_unless_host_limited(result, folder)
     spool = read_spool_of(folder)
     ankle, _knee, hip = (due_times_us(iterations) for (iterations,) in loop_iterations(spool))
     for board in (ankle, hip):

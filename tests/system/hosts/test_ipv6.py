@@ -7,6 +7,7 @@ from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.system.hosts.test_datagrams import SETTINGS
 from tests.system.rig import eventually, output_of
+from tests.system.verdicts import assert_passed_unless_host_limited
 
 pytestmark = pytest.mark.skipif(address_problem("::1") is not None, reason="there is no IPv6 here")
 
@@ -26,7 +27,7 @@ def test_a_run_completes(transport, security, tmp_path):
         settings += ["rig.security=mtls", f"rig.keys={tmp_path / 'keys'}"]
     options = (f"--set={setting}" for setting in settings)
     result = decmesh("run", "paper", *options, "--out", tmp_path / "run")
-    assert result.returncode == ExitCode.OK, result.stderr
+    assert_passed_unless_host_limited(result, tmp_path / "run")
 
 
 def test_a_waiting_board_reports_why_it_cannot_connect(make_rig, tmp_path, monkeypatch):

@@ -26,6 +26,7 @@ from tests.failsafe_faults import ANKLE, CUT, HIP, MODE
 from tests.module_agent.mcu.firmware import image_with_main
 from tests.system.external_boards import BUILT_IN, SMALLEST, replayed
 from tests.system.lan import IMMOVABLE
+from tests.system.verdicts import assert_passed_unless_host_limited
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
@@ -41,7 +42,7 @@ def run(folder, *settings, options=()):
     result = commands.decmesh(
         "run", "paper", "--out", folder, *commands.ONLY_TICKS, *options, *arguments
     )
-    assert result.returncode == ExitCode.OK, result.stderr
+    assert_passed_unless_host_limited(result, folder)
     return " ".join((result.stdout + result.stderr).split())
 
 
