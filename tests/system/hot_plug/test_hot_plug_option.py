@@ -12,11 +12,12 @@ from decmesh.recording.reading import read_recording
 from decmesh.verdict.analysis import RunAnalysis
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
-from tests.system.lan import COARSE_REALTIME, IMMOVABLE
+from tests.system.lan import COARSE_REALTIME, IMMOVABLE, REALTIME
 from tests.system.rig import TIMEOUT_S, eventually, full_speed, output_of, status_of
 
 BRAKED = "unattended.how=braked"
 JOINTS = "ankle", "knee", "hip"
+CANNOT_FALL = [f"--set={setting}" for setting in IMMOVABLE]
 
 
 @pytest.fixture
@@ -150,31 +151,53 @@ def test_the_boards_of_a_killed_plant_join_the_next_and_exit_if_none_comes(make_
     assert [board.wait(TIMEOUT_S) for board in boards.values()] == [ExitCode.PEER_LOST] * 3
 
 
+def run_with_ending_hip(folder, end, tick, *options):
+    """Run for 300 ticks, with a hip that evaluates `end` from a tick on; return the summary too."""
+    (folder / "ending.py").write_text(
+        "import os\n"
+        "class Servo:\n"
+        "    def __init__(self, config): ...\n"
+        "    def torque_nm(self, seen):\n"
+        f"        return {end} if seen.tick >= {tick} else 0.0\n"
+    )
+    settings = BRAKED, "controller.hip=ending:Servo", "run.duration_s=0.3"
+    options = *options, *(f"--set={setting}" for setting in settings)
+    done = decmesh("run", "paper", "--out=out", *options, cwd=folder)
+    return done, json.loads((folder / "out/summary.json").read_text())
+
+
 @pytest.mark.parametrize(
     ("end", "has_crashed"),
     [("os._exit(3)", True), ("os.abort()", True), ("os.kill(os.getpid(), 9)", False)],
 )
 def test_a_crash_of_a_launched_board_is_no_unplug(tmp_path, end, has_crashed):
-    (tmp_path / "ending.py").write_text(
-        "import os\n"
-        "class Servo:\n"
-        "    def __init__(self, config): ...\n"
-        "    def torque_nm(self, seen):\n"
-        f"        return {end} if seen.tick == 5 else 0.0\n"
-    )
-    settings = (
-        "--set",
-        BRAKED,
-        "--set",
-        "controller.hip=ending:Servo",
-        "--set",
-        "run.duration_s=0.3",
-    )
-    command = "run", "paper", "--hot-plug", "--pace=0.1", "--out=out", *settings
-    done = decmesh(*command, cwd=tmp_path)
-    deaths = json.loads((tmp_path / "out/summary.json").read_text())["deaths"]
-    assert [death["joint"] for death in deaths] == ["hip"] * has_crashed
+    done, result = run_with_ending_hip(tmp_path, end, 5, "--hot-plug", "--pace=0.1")
+    assert [death["joint"] for death in result["deaths"]] == ["hip"] * has_crashed
     assert done.returncode == (ExitCode.PEER_LOST if has_crashed else ExitCode.OK)
     assert "add --hot-plug" not in " ".join(done.stdout.split())
     assert ("hip crashed with signal 6" in done.stderr) == (end == "os.abort()")
     assert json.loads(decmesh("replay", "out", "--json", cwd=tmp_path).stdout)["identical"]
+
+
+@pytest.mark.parametrize("tick", [100, 295, 299])
+def test_a_crash_in_lockstep_is_the_same_as_without_the_option(tmp_path_factory, tick):
+    """Unpaced, the remaining ticks take less time than the launcher's report of the crash."""
+    (done, result), (_, expected) = (
+        run_with_ending_hip(tmp_path_factory.mktemp("run"), "os.abort()", tick, *options)
+        for options in ([*CANNOT_FALL, "--hot-plug"], CANNOT_FALL)
+    )
+    assert done.returncode == ExitCode.PEER_LOST
+    assert [(death["joint"], death["tick"]) for death in result["deaths"]] == [("hip", tick)]
+    assert result["deaths"] == expected["deaths"]
+    assert result["state_sha256"] == expected["state_sha256"]
+
+
+@pytest.mark.usefixtures("_long_lease")
+@pytest.mark.parametrize("tick", [100, 270, 280, 290])
+def test_a_crash_in_realtime_never_stays_an_unplug(tmp_path, tick):
+    """On a slow host, the run can end before the plant sees the board leave."""
+    options = "--hot-plug", *CANNOT_FALL, *(f"--set={setting}" for setting in REALTIME)
+    done, result = run_with_ending_hip(tmp_path, "os.abort()", tick, *options)
+    has_left = re.search(r"hip (was unplugged|died) at", done.stderr) is not None
+    assert [death["joint"] for death in result["deaths"]] == ["hip"] * has_left
+    assert json.loads(decmesh("replay", "out", "--json", cwd=tmp_path).stdout)["differences"] == []
