@@ -71,6 +71,12 @@ def await_replies(log: Path) -> None:
     wait_for(lambda: log.read_text().count("64 bytes") > earlier + REPLIES)
 
 
+def await_timeout(log: Path) -> None:
+    """Wait for another timeout in the log, since a starved fping omits many of them."""
+    earlier = log.read_text().count("timed out")
+    wait_for(lambda: log.read_text().count("timed out") > earlier)
+
+
 def await_activity(pid: int) -> None:
     """Wait until a process has slept and woken several times."""
 
@@ -108,6 +114,8 @@ def record(folder: Path, number: int) -> Recorded:
                 time.sleep(OUTAGE_S)
                 if place == "end":  # The log ends with the program's last attempt to send.
                     await_activity(process.pid)
+                    if program == "fping":
+                        await_timeout(log)
                 else:
                     run(far, *repair)
                     await_replies(log)
