@@ -66,15 +66,10 @@ def wait_for(condition: Callable[[], bool]) -> None:
         time.sleep(0.05)
 
 
-def await_replies(log: Path) -> None:
-    earlier = log.read_text().count("64 bytes")
-    wait_for(lambda: log.read_text().count("64 bytes") > earlier + REPLIES)
-
-
-def await_timeout(log: Path) -> None:
-    """Wait for another timeout in the log, since a starved fping omits many of them."""
-    earlier = log.read_text().count("timed out")
-    wait_for(lambda: log.read_text().count("timed out") > earlier)
+def await_lines(log: Path, text: str, more_than: int) -> None:
+    """Wait for further lines with a text."""
+    earlier = log.read_text().count(text)
+    wait_for(lambda: log.read_text().count(text) > earlier + more_than)
 
 
 def await_activity(pid: int) -> None:
@@ -109,16 +104,16 @@ def record(folder: Path, number: int) -> Recorded:
                 if place == "start":
                     wait_for(lambda: has_sent(process.pid))
                 else:
-                    await_replies(log)
+                    await_lines(log, "64 bytes", REPLIES)
                     run(far, *cut)
                 time.sleep(OUTAGE_S)
                 if place == "end":  # The log ends with the program's last attempt to send.
                     await_activity(process.pid)
-                    if program == "fping":
-                        await_timeout(log)
+                    if program == "fping":  # If it is starved, it omits many timeouts.
+                        await_lines(log, "timed out", 0)
                 else:
                     run(far, *repair)
-                    await_replies(log)
+                    await_lines(log, "64 bytes", REPLIES)
             finally:
                 process.send_signal(signal.SIGINT)
         return log, time.monotonic() - started_s
