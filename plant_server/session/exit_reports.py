@@ -1,4 +1,4 @@
-"""Tells a crash of a launched board from its unplug, under `--hot-plug`. No I/O.
+"""Distinguishes a crash of a launched board from its unplug, under `--hot-plug`. No I/O.
 
 The plant sees only that a board has left. The launcher knows the exit code, and its report can
 arrive before or after that. A board that has lost its connection, but still runs, gets no report.
